@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Test;
 import registry.test.Agent;
 
 /**
- * The tests in {@code docs/guides/test-failure-handling.md}. Each one exposes a faulty and a
- * corrected application to the same fault.
+ * The tests in {@code docs/guides/test-failure-handling.md}. Each one exposes a faulty and a corrected application to
+ * the same fault.
  */
 @Tag("soak")
 class ApplicationBugsIT extends SharedClusterBase {
@@ -77,12 +77,11 @@ class ApplicationBugsIT extends SharedClusterBase {
 
         cluster.agent("c1").wipe();
 
-        await().atMost(Duration.ofMinutes(1))
-                .until(() -> {
-                    faulty.heartbeat();
-                    corrected.heartbeat();
-                    return isDiscoverable("corrected");
-                });
+        await().atMost(Duration.ofMinutes(1)).until(() -> {
+            faulty.heartbeat();
+            corrected.heartbeat();
+            return isDiscoverable("corrected");
+        });
         assertFalse(isDiscoverable("faulty"), "the bug: it runs but receives no traffic");
     }
 

@@ -6,7 +6,8 @@ import registry.test.TestClusterExtension;
 
 /** The example in {@code docs/guides/testing.md} of a cluster for several test classes. */
 abstract class SharedClusterBase {
-    @RegisterExtension static final TestClusterExtension cluster = TestClusterExtension.of(1);
+    @RegisterExtension
+    static final TestClusterExtension cluster = TestClusterExtension.of(1);
 
     static {
         cluster.start();

@@ -61,8 +61,8 @@ import registry.test.TestCluster;
 import registry.test.TestClusterExtension;
 
 /**
- * Tests every public method of the library. A command must have taken effect when it returns, so
- * the assertions after a command do not wait.
+ * Tests every public method of the library. A command must have taken effect when it returns, so the assertions after a
+ * command do not wait.
  */
 class TestClusterIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -71,10 +71,13 @@ class TestClusterIT {
     private static final HttpClient HTTP =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
-    @RegisterExtension static final TestClusterExtension cluster = TestClusterExtension.of(3);
+    @RegisterExtension
+    static final TestClusterExtension cluster = TestClusterExtension.of(3);
 
     private ExtensionContext context;
-    @RegisterExtension final BeforeEachCallback contextRecorder = current -> context = current;
+
+    @RegisterExtension
+    final BeforeEachCallback contextRecorder = current -> context = current;
 
     private Agent c1;
 
@@ -110,7 +113,9 @@ class TestClusterIT {
         assertEquals("grün", send(c1, "GET", "kv/a%20b/%C3%BC%3F%25%2B?raw", "").body());
         String binary = client(c1).getKVValue("binary").getValue().getValue();
         assertArrayEquals(new byte[] {0, -1}, Base64.getDecoder().decode(binary));
-        var node = client(cluster.agent("s1")).getCatalogNode("c1", QueryParams.DEFAULT).getValue();
+        var node = client(cluster.agent("s1"))
+                .getCatalogNode("c1", QueryParams.DEFAULT)
+                .getValue();
         assertEquals(List.of("v\"1"), node.getServices().get("web").getTags());
     }
 
@@ -219,9 +224,10 @@ class TestClusterIT {
     void frozenAgentRespondsOnlyAfterThaw() {
         c1.freeze();
         assertEquals(State.FROZEN, c1.state());
-        var request = HttpRequest.newBuilder(c1.http()).timeout(Duration.ofMillis(200)).build();
-        assertThrows(
-                HttpTimeoutException.class, () -> HTTP.send(request, BodyHandlers.discarding()));
+        var request = HttpRequest.newBuilder(c1.http())
+                .timeout(Duration.ofMillis(200))
+                .build();
+        assertThrows(HttpTimeoutException.class, () -> HTTP.send(request, BodyHandlers.discarding()));
         c1.thaw();
         assertHealthy();
     }
@@ -250,8 +256,7 @@ class TestClusterIT {
     void partitionWithoutMajorityHasNoLeader() {
         cluster.partition(List.of(cluster.agent("s1")), List.of(cluster.agent("s2"), c1));
         assertEquals(Optional.empty(), cluster.leader());
-        assertFails(
-                IllegalStateException.class, "no leader", () -> cluster.awaitLeader(Duration.ZERO));
+        assertFails(IllegalStateException.class, "no leader", () -> cluster.awaitLeader(Duration.ZERO));
     }
 
     @Test
@@ -271,8 +276,7 @@ class TestClusterIT {
         for (int round = 0; round < rounds; round++) {
             var servers = new ArrayList<>(cluster.servers());
             Collections.shuffle(servers, random);
-            List<Agent> minority =
-                    random.nextBoolean() ? List.of(servers.get(0), c1) : servers.subList(0, 1);
+            List<Agent> minority = random.nextBoolean() ? List.of(servers.get(0), c1) : servers.subList(0, 1);
             Agent victim = minority.get(random.nextInt(minority.size()));
             boolean freezes = random.nextBoolean();
             String key = "round-" + round;
@@ -449,12 +453,8 @@ class TestClusterIT {
     @Test
     void reportsOutputOfCommandThatFailsToStart() {
         String[] command = {"sh", "-c", "printf 'no %s\\n' engine >&2"};
-        assertFails(
-                IllegalStateException.class, "no engine", TestCluster.ofCommand(command)::start);
-        assertFails(
-                IllegalStateException.class,
-                "no engine",
-                TestClusterExtension.ofCommand(command)::start);
+        assertFails(IllegalStateException.class, "no engine", TestCluster.ofCommand(command)::start);
+        assertFails(IllegalStateException.class, "no engine", TestClusterExtension.ofCommand(command)::start);
     }
 
     @Nested
@@ -489,8 +489,7 @@ class TestClusterIT {
     }
 
     private static Set<String> passingNodes(Agent agent) {
-        var passing =
-                client(agent).getHealthChecksState(Check.CheckStatus.PASSING, QueryParams.DEFAULT);
+        var passing = client(agent).getHealthChecksState(Check.CheckStatus.PASSING, QueryParams.DEFAULT);
         return passing.getValue().stream()
                 .filter(check -> check.getCheckId().equals("serfHealth"))
                 .map(Check::getNode)
@@ -504,11 +503,10 @@ class TestClusterIT {
         for (var entry :
                 client(cluster.awaitLeader()).getHealthServices("web", request).getValue()) {
             var service = entry.getService();
-            var statuses =
-                    entry.getChecks().stream()
-                            .filter(check -> check.getServiceId().equals(service.getId()))
-                            .map(Check::getStatus)
-                            .toList();
+            var statuses = entry.getChecks().stream()
+                    .filter(check -> check.getServiceId().equals(service.getId()))
+                    .map(Check::getStatus)
+                    .toList();
             instances.put(
                     entry.getNode().getNode() + "/" + service.getId(),
                     service.getPort() + " " + service.getTags() + " " + statuses);
@@ -523,9 +521,7 @@ class TestClusterIT {
         client.getCatalogNodes(CatalogNodesRequest.newBuilder().build())
                 .getValue()
                 .forEach(node -> names.add(node.getNode()));
-        client.getHealthChecksState(QueryParams.DEFAULT)
-                .getValue()
-                .forEach(check -> names.add(check.getCheckId()));
+        client.getHealthChecksState(QueryParams.DEFAULT).getValue().forEach(check -> names.add(check.getCheckId()));
         return names + send(c1, "GET", "catalog/services", "").body();
     }
 
@@ -548,10 +544,9 @@ class TestClusterIT {
 
     private static HttpResponse<String> send(Agent agent, String method, String path, String body)
             throws IOException, InterruptedException {
-        var request =
-                HttpRequest.newBuilder(agent.http().resolve("/v1/" + path))
-                        .timeout(TIMEOUT)
-                        .method(method, BodyPublishers.ofString(body));
+        var request = HttpRequest.newBuilder(agent.http().resolve("/v1/" + path))
+                .timeout(TIMEOUT)
+                .method(method, BodyPublishers.ofString(body));
         return HTTP.send(request.build(), BodyHandlers.ofString(UTF_8));
     }
 }

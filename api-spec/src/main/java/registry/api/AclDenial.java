@@ -8,10 +8,4 @@ package registry.api;
  * @param count the number of requests, excluding those served from a cache
  * @param secondsAgo the time since the latest request
  */
-public record AclDenial(
-        String accessorId,
-        String permission,
-        String name,
-        String rule,
-        long count,
-        long secondsAgo) {}
+public record AclDenial(String accessorId, String permission, String name, String rule, long count, long secondsAgo) {}

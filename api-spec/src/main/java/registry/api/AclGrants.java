@@ -6,9 +6,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The permissions of a token or role. They come from the linked policies and from generated
- * policies. Each service identity, node identity and templated policy generates one policy. Empty
- * lists are omitted from the JSON.
+ * The permissions of a token or role. They come from the linked policies and from generated policies. Each service
+ * identity, node identity and templated policy generates one policy. Empty lists are omitted from the JSON.
  */
 @JsonInclude(JsonInclude.Include.NON_EMPTY)
 public record AclGrants(
@@ -22,8 +21,7 @@ public record AclGrants(
     public record Link(String id, String name) {}
 
     /**
-     * Grants the permissions that a service needs to register itself and to discover other
-     * services.
+     * Grants the permissions that a service needs to register itself and to discover other services.
      *
      * @param datacenters the datacenters in which the identity applies, or an empty list for all
      */
@@ -43,7 +41,10 @@ public record AclGrants(
     @JsonIgnoreProperties("TemplateID")
     public record TemplatedPolicy(
             String templateName,
-            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Variables templateVariables,
+
+            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable
+            Variables templateVariables,
+
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> datacenters) {}
 
     /** The values that are substituted into a policy template. */

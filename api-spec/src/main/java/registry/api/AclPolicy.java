@@ -25,8 +25,7 @@ public record AclPolicy(
     }
 
     public AclPolicy withId(String newId) {
-        return new AclPolicy(
-                newId, name, description, rules, datacenters, hash, createIndex, modifyIndex);
+        return new AclPolicy(newId, name, description, rules, datacenters, hash, createIndex, modifyIndex);
     }
 
     @Override

@@ -5,5 +5,4 @@ package registry.api;
  *
  * @param schema the JSON schema of the template's variables, or empty if there are none
  */
-public record AclPolicyTemplate(
-        String templateName, String schema, String template, String description) {}
+public record AclPolicyTemplate(String templateName, String schema, String template, String description) {}

@@ -10,14 +10,12 @@ import registry.api.json.Json;
 /**
  * The status of ACL replication from the primary datacenter, as the leader reports it.
  *
- * @param running whether replication is active. It stays true while the primary datacenter is not
- *     responding.
- * @param replicatedIndex the primary datacenter's index up to which policies, roles and tokens have
- *     been replicated
- * @param lastSuccess when the local copy was last known to be up to date, or {@link #NEVER} if the
- *     current leader has not replicated yet
- * @param secondsAgo the seconds since {@code lastSuccess}, measured by the leader's clock. Before
- *     the first success, this is the time since the leader was elected.
+ * @param running whether replication is active. It stays true while the primary datacenter is not responding.
+ * @param replicatedIndex the primary datacenter's index up to which policies, roles and tokens have been replicated
+ * @param lastSuccess when the local copy was last known to be up to date, or {@link #NEVER} if the current leader has
+ *     not replicated yet
+ * @param secondsAgo the seconds since {@code lastSuccess}, measured by the leader's clock. Before the first success,
+ *     this is the time since the leader was elected.
  * @param lastError when replication last failed, or {@link #NEVER}
  * @param conflicts the objects that are not replicated because they conflict with local objects
  */
@@ -38,20 +36,19 @@ public record AclReplication(
     public static final Instant NEVER = Instant.parse("0001-01-01T00:00:00Z");
 
     /** The status in a datacenter that does not replicate ACLs. */
-    public static final AclReplication NONE =
-            new AclReplication(
-                    /* enabled= */ false,
-                    /* running= */ false,
-                    /* sourceDatacenter= */ "",
-                    /* replicationType= */ "",
-                    /* replicatedIndex= */ 0,
-                    /* replicatedRoleIndex= */ 0,
-                    /* replicatedTokenIndex= */ 0,
-                    /* lastSuccess= */ NEVER,
-                    /* secondsAgo= */ 0,
-                    /* lastError= */ NEVER,
-                    /* lastErrorMessage= */ "",
-                    /* conflicts= */ List.of());
+    public static final AclReplication NONE = new AclReplication(
+            /* enabled= */ false,
+            /* running= */ false,
+            /* sourceDatacenter= */ "",
+            /* replicationType= */ "",
+            /* replicatedIndex= */ 0,
+            /* replicatedRoleIndex= */ 0,
+            /* replicatedTokenIndex= */ 0,
+            /* lastSuccess= */ NEVER,
+            /* secondsAgo= */ 0,
+            /* lastError= */ NEVER,
+            /* lastErrorMessage= */ "",
+            /* conflicts= */ List.of());
 
     /** Returns a copy with the given conflicts. */
     public AclReplication withConflicts(List<String> newConflicts) {

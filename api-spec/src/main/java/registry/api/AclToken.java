@@ -10,11 +10,10 @@ import registry.api.json.SinceLevel;
  * An ACL token. A request that presents the secret ID has the token's permissions.
  *
  * @param accessorId the public identifier, which does not reveal the secret
- * @param secretId the secret. Token lists show it only to callers that have {@code acl:write}. The
- *     secret is a UUID if the token was created through the API, and can be any string otherwise.
+ * @param secretId the secret. Token lists show it only to callers that have {@code acl:write}. The secret is a UUID if
+ *     the token was created through the API, and can be any string otherwise.
  * @param local whether the token is valid only in the datacenter that created it
- * @param authMethod the name of the auth method if the token was created by a login, or an empty
- *     string otherwise
+ * @param authMethod the name of the auth method if the token was created by a login, or an empty string otherwise
  * @param expirationTime an RFC 3339 time, or an empty string if the token does not expire
  */
 public record AclToken(
@@ -24,8 +23,10 @@ public record AclToken(
         @JsonInclude(JsonInclude.Include.NON_EMPTY) List<AclGrants.Link> roles,
         @JsonUnwrapped AclGrants grants,
         boolean local,
+
         @SinceLevel(AclToken.AUTH_METHOD_LEVEL) @JsonInclude(JsonInclude.Include.NON_EMPTY)
-                String authMethod,
+        String authMethod,
+
         @JsonInclude(JsonInclude.Include.NON_EMPTY) String expirationTime,
         String createTime,
         String hash,

@@ -7,9 +7,8 @@ import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A service instance as its own agent reports it. {@code contentHash} is present only in the
- * response of {@code GET /v1/agent/service/ID}. {@code proxy} and {@code connect} are present only
- * if the registration contained them.
+ * A service instance as its own agent reports it. {@code contentHash} is present only in the response of {@code GET
+ * /v1/agent/service/ID}. {@code proxy} and {@code connect} are present only if the registration contained them.
  */
 public record AgentService(
         @JsonInclude(JsonInclude.Include.NON_EMPTY) String kind,
@@ -18,14 +17,24 @@ public record AgentService(
         List<String> tags,
         SortedMap<String, String> meta,
         int port,
-        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable String socketPath,
-        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable Locality locality,
+
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable
+        String socketPath,
+
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable
+        Locality locality,
+
         String address,
-        @JsonInclude(JsonInclude.Include.NON_EMPTY)
-                @Nullable SortedMap<String, ServiceAddress> taggedAddresses,
+
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable
+        SortedMap<String, ServiceAddress> taggedAddresses,
+
         Weights weights,
         boolean enableTagOverride,
-        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable String contentHash,
+
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable
+        String contentHash,
+
         @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable JsonNode proxy,
         @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable JsonNode connect,
         String datacenter) {
@@ -33,9 +42,7 @@ public record AgentService(
         return with(newTags, contentHash);
     }
 
-    /**
-     * Returns a copy with the given content hash. If {@code newHash} is null, the copy has no hash.
-     */
+    /** Returns a copy with the given content hash. If {@code newHash} is null, the copy has no hash. */
     public AgentService withHash(@Nullable String newHash) {
         return with(tags, newHash);
     }

@@ -1,9 +1,9 @@
 package registry.api;
 
 /**
- * The format of queries with {@code ?dc=any}, which fail over between datacenters. The low six bits
- * of a response's index are a code that identifies the datacenter, so that a failover always
- * changes the index. Indexes with different codes cannot be compared.
+ * The format of queries with {@code ?dc=any}, which fail over between datacenters. The low six bits of a response's
+ * index are a code that identifies the datacenter, so that a failover always changes the index. Indexes with different
+ * codes cannot be compared.
  */
 public final class AnyDatacenter {
     /** The datacenter name that requests failover. */

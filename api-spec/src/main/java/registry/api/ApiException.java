@@ -4,9 +4,8 @@ import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The failure of a request. Servers and agents throw this exception, and the HTTP API maps it to a
- * status code. The message is shown to the user. Messages that clients may match on are identical
- * to Consul's.
+ * The failure of a request. Servers and agents throw this exception, and the HTTP API maps it to a status code. The
+ * message is shown to the user. Messages that clients may match on are identical to Consul's.
  */
 public final class ApiException extends RuntimeException {
     /** The category of an error, which determines its HTTP status and whether it can be retried. */
@@ -24,9 +23,7 @@ public final class ApiException extends RuntimeException {
         /** An agent's node name or node ID belongs to another installation of the agent. */
         NAME_RESERVED(500),
         NO_LEADER(500),
-        /**
-         * No server of the target datacenter has been discovered, or none has responded recently.
-         */
+        /** No server of the target datacenter has been discovered, or none has responded recently. */
         UNREACHABLE(500),
         /** Backpressure: a queue is full or a quota is exhausted. The client should retry later. */
         OVERLOADED(503),
@@ -47,20 +44,10 @@ public final class ApiException extends RuntimeException {
             return httpStatus;
         }
 
-        /**
-         * Returns whether this error is a definite rejection, which means that the request had no
-         * effect.
-         */
+        /** Returns whether this error is a definite rejection, which means that the request had no effect. */
         public boolean isRejection() {
             return switch (this) {
-                case BAD_REQUEST,
-                        ACL_DISABLED,
-                        FORBIDDEN,
-                        NOT_FOUND,
-                        TOO_LARGE,
-                        REFUSED,
-                        NAME_RESERVED ->
-                        true;
+                case BAD_REQUEST, ACL_DISABLED, FORBIDDEN, NOT_FOUND, TOO_LARGE, REFUSED, NAME_RESERVED -> true;
                 default -> false;
             };
         }
@@ -81,8 +68,7 @@ public final class ApiException extends RuntimeException {
     /**
      * Returns a {@code BAD_REQUEST} error.
      *
-     * @param values the arguments of {@link String#format}. Without arguments, the message is used
-     *     as is.
+     * @param values the arguments of {@link String#format}. Without arguments, the message is used as is.
      */
     public static ApiException badRequest(String message, @Nullable Object... values) {
         return of(Kind.BAD_REQUEST, message, values);
@@ -111,8 +97,8 @@ public final class ApiException extends RuntimeException {
     }
 
     /**
-     * Returns the cause of a failed task if it is an {@code ApiException}, or else an {@code
-     * INTERNAL} error that wraps the failure.
+     * Returns the cause of a failed task if it is an {@code ApiException}, or else an {@code INTERNAL} error that wraps
+     * the failure.
      */
     public static ApiException of(ExecutionException failed) {
         return failed.getCause() instanceof ApiException cause

@@ -9,9 +9,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The body of {@code PUT /v1/catalog/register}, which atomically registers a node, at most one
- * service instance and any number of checks. Missing strings are empty. Indexes in the service and
- * the checks are ignored.
+ * The body of {@code PUT /v1/catalog/register}, which atomically registers a node, at most one service instance and any
+ * number of checks. Missing strings are empty. Indexes in the service and the checks are ignored.
  */
 @JsonIgnoreProperties({"Token", "WriteRequest", "CreateIndex", "ModifyIndex"})
 public record CatalogRegistration(
@@ -21,7 +20,10 @@ public record CatalogRegistration(
         String address,
         @Nullable SortedMap<String, String> taggedAddresses,
         @JsonAlias("Meta") @Nullable SortedMap<String, String> nodeMeta,
-        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable Locality locality,
+
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable
+        Locality locality,
+
         @Nullable NodeService service,
         List<HealthCheck> checks,
         boolean skipNodeUpdate) {

@@ -7,10 +7,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/**
- * An element of the response of {@code GET /v1/catalog/service/NAME}: a service instance joined
- * with its node.
- */
+/** An element of the response of {@code GET /v1/catalog/service/NAME}: a service instance joined with its node. */
 public record CatalogService(
         String id,
         String node,
@@ -23,13 +20,20 @@ public record CatalogService(
         String serviceName,
         List<String> serviceTags,
         String serviceAddress,
-        @JsonInclude(JsonInclude.Include.NON_EMPTY)
-                @Nullable SortedMap<String, ServiceAddress> serviceTaggedAddresses,
+
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable
+        SortedMap<String, ServiceAddress> serviceTaggedAddresses,
+
         Weights serviceWeights,
         SortedMap<String, String> serviceMeta,
         int servicePort,
-        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable String serviceSocketPath,
-        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable Locality serviceLocality,
+
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable
+        String serviceSocketPath,
+
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable
+        Locality serviceLocality,
+
         boolean serviceEnableTagOverride,
         JsonNode serviceProxy,
         JsonNode serviceConnect,

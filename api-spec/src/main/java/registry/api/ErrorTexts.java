@@ -1,8 +1,8 @@
 package registry.api;
 
 /**
- * Texts by which clients recognize errors. The HTTP API has no error codes, so these texts are part
- * of the API and match those of Consul 1.9.8.
+ * Texts by which clients recognize errors. The HTTP API has no error codes, so these texts are part of the API and
+ * match those of Consul 1.9.8.
  */
 public final class ErrorTexts {
     public static final String NO_LEADER = "No cluster leader";
@@ -27,8 +27,8 @@ public final class ErrorTexts {
     }
 
     /**
-     * Returns whether the servers responded, but have no leader. An agent that cannot reach its own
-     * servers appends the reason to the text.
+     * Returns whether the servers responded, but have no leader. An agent that cannot reach its own servers appends the
+     * reason to the text.
      */
     public static boolean reportsLeaderlessServers(String text) {
         return text.strip().equals(NO_LEADER);

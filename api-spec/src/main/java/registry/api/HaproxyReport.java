@@ -18,8 +18,8 @@ import registry.api.json.Json;
 import registry.api.json.LowercaseEnums;
 
 /**
- * The status report of registry-haproxy, which it writes to {@code status.json} and publishes in
- * the KV store. {@code docs/reference/haproxy.md} describes the fields.
+ * The status report of registry-haproxy, which it writes to {@code status.json} and publishes in the KV store.
+ * {@code docs/reference/haproxy.md} describes the fields.
  *
  * @param node the node of the controller. Like {@code reportedAt}, it is set only in the KV store.
  * @param stopped whether this is the final report of a process that stopped normally
@@ -184,11 +184,10 @@ public record HaproxyReport(
      * @param awaitsReload whether HAProxy is running a configuration without this backend
      * @param backup the service or datacenter to which HAProxy has failed over, or null
      * @param error the error of the last catalog query, or null if it succeeded
-     * @param queryFailingSince when the queries started to fail, or null unless they have been
-     *     failing for ten seconds
-     * @param succeeding whether there is evidence that clients are served: the latest requests have
-     *     succeeded, or the servers were replaced after failures. It is false after a restart, and
-     *     stays false when failures merely expire.
+     * @param queryFailingSince when the queries started to fail, or null unless they have been failing for ten seconds
+     * @param succeeding whether there is evidence that clients are served: the latest requests have succeeded, or the
+     *     servers were replaced after failures. It is false after a restart, and stays false when failures merely
+     *     expire.
      */
     @JsonNaming(LowerCamelCaseStrategy.class)
     public record Backend(
@@ -380,8 +379,7 @@ public record HaproxyReport(
      * @param unreachable whether HAProxy's check could not open a connection
      */
     @JsonNaming(LowerCamelCaseStrategy.class)
-    public record Difference(
-            String server, String address, ServerState state, String reason, boolean unreachable) {
+    public record Difference(String server, String address, ServerState state, String reason, boolean unreachable) {
         public Difference {
             state = Objects.requireNonNullElse(state, ServerState.OTHER);
         }
@@ -389,8 +387,7 @@ public record HaproxyReport(
 
     /** The HAProxy server of an instance. */
     @JsonNaming(LowerCamelCaseStrategy.class)
-    public record Server(
-            String name, String instance, String address, ServerState state, int weight) {
+    public record Server(String name, String instance, String address, ServerState state, int weight) {
         public Server {
             state = Objects.requireNonNullElse(state, ServerState.OTHER);
         }

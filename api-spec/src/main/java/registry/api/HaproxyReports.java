@@ -13,9 +13,9 @@ import java.util.Set;
 import registry.api.json.Json;
 
 /**
- * The HAProxy reports in the KV store, up to a limit on their total size. The token of a load
- * balancer can write any number of keys with any content, so each value is measured before it is
- * decoded. The size approximates the memory for a report and for the problems derived from it.
+ * The HAProxy reports in the KV store, up to a limit on their total size. The token of a load balancer can write any
+ * number of keys with any content, so each value is measured before it is decoded. The size approximates the memory for
+ * a report and for the problems derived from it.
  *
  * @param decoded the reports that fit, in key order
  * @param skippedKeys the keys whose values did not fit
@@ -37,8 +37,7 @@ public record HaproxyReports(List<Entry> decoded, List<String> skippedKeys) {
 
     /** Running load balancers come first, and a new key cannot displace an older one. */
     private static final Comparator<KvPair> PRIORITY =
-            Comparator.comparing((KvPair pair) -> pair.session() == null)
-                    .thenComparingLong(KvPair::createIndex);
+            Comparator.comparing((KvPair pair) -> pair.session() == null).thenComparingLong(KvPair::createIndex);
 
     /** Decodes the reports that fit in {@code maxBytes}. Ignores values that are not reports. */
     public static HaproxyReports of(Collection<KvPair> pairs, long maxBytes) {

@@ -12,8 +12,8 @@ import registry.api.json.Strings;
  * An entry of the health history. Each entry records one of these events:
  *
  * <ul>
- *   <li>A check changed its status, or was added or removed. For the {@code serfHealth} check, this
- *       means that the node joined, failed, recovered or was removed.
+ *   <li>A check changed its status, or was added or removed. For the {@code serfHealth} check, this means that the node
+ *       joined, failed, recovered or was removed.
  *   <li>A service instance was registered or deregistered. In this case, {@code checkId} is empty.
  *   <li>A server was elected leader.
  *   <li>A period without a leader started or ended. See {@link #CLUSTER_LEADER}.
@@ -21,12 +21,11 @@ import registry.api.json.Strings;
  * </ul>
  *
  * @param id a unique ID. IDs sort in the order in which the entries were recorded.
- * @param time when the change happened. A check result that an agent reports uses that agent's
- *     clock. Other events use the leader's clock.
+ * @param time when the change happened. A check result that an agent reports uses that agent's clock. Other events use
+ *     the leader's clock.
  * @param from the previous status, or an empty string if the check or instance is new
  * @param to the new status, or an empty string if the check or instance was removed
- * @param output the first line of the check's output, the reason for maintenance, or the Raft term
- *     of an election
+ * @param output the first line of the check's output, the reason for maintenance, or the Raft term of an election
  * @param code the reason in a form on which decisions can depend, or null
  */
 public record HealthChange(
@@ -71,15 +70,15 @@ public record HealthChange(
     public static final String LEADER_ELECTION = "_leader_election";
 
     /**
-     * The {@code checkId} of the two entries that enclose a period without a leader. The first
-     * changes to critical and the second to passing. Both are recorded when the period ends.
+     * The {@code checkId} of the two entries that enclose a period without a leader. The first changes to critical and
+     * the second to passing. Both are recorded when the period ends.
      */
     public static final String CLUSTER_LEADER = "_cluster_leader";
 
     /**
-     * The {@code checkId} of an entry that records a change of a service's {@link
-     * HealthSummary.State}. The state is an empty string if the service has no instances and that
-     * is not a problem. A service that has always been healthy has no such entries.
+     * The {@code checkId} of an entry that records a change of a service's {@link HealthSummary.State}. The state is an
+     * empty string if the service has no instances and that is not a problem. A service that has always been healthy
+     * has no such entries.
      */
     public static final String SERVICE_STATE = "_service_state";
 
@@ -95,20 +94,14 @@ public record HealthChange(
 
     private static final int MAX_OUTPUT_LENGTH = 256;
 
-    /**
-     * Returns whether the check ID is reserved and cannot be registered. The comparison is
-     * case-insensitive.
-     */
+    /** Returns whether the check ID is reserved and cannot be registered. The comparison is case-insensitive. */
     public static boolean isReservedId(String checkId) {
         return checkId.equalsIgnoreCase(CLUSTER_LEADER)
                 || checkId.equalsIgnoreCase(LEADER_ELECTION)
                 || checkId.equalsIgnoreCase(SERVICE_STATE);
     }
 
-    /**
-     * Returns the part of a check's output that the history keeps: the first line, truncated to 256
-     * characters.
-     */
+    /** Returns the part of a check's output that the history keeps: the first line, truncated to 256 characters. */
     public static String firstLine(String output) {
         String line = output.lines().findFirst().orElse("");
         return Strings.truncate(line, MAX_OUTPUT_LENGTH);

@@ -10,17 +10,18 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.IgnoresUnknownFields;
 
 /**
- * Describes how an external monitor runs a check that was registered in the catalog. Servers store
- * the definition but do not run the check. Unset fields are omitted from the JSON. See
- * developer.hashicorp.com/consul/api-docs/catalog.
+ * Describes how an external monitor runs a check that was registered in the catalog. Servers store the definition but
+ * do not run the check. Unset fields are omitted from the JSON. See developer.hashicorp.com/consul/api-docs/catalog.
  */
 @IgnoresUnknownFields
 @JsonInclude(JsonInclude.Include.NON_DEFAULT)
 public record HealthCheckDefinition(
         @JsonAlias("IntervalDuration") @Nullable Duration interval,
         @JsonAlias("TimeoutDuration") @Nullable Duration timeout,
-        @JsonAlias("DeregisterCriticalServiceAfterDuration")
-                @Nullable Duration deregisterCriticalServiceAfter,
+
+        @JsonAlias("DeregisterCriticalServiceAfterDuration") @Nullable
+        Duration deregisterCriticalServiceAfter,
+
         @Nullable String http,
         @Nullable Map<String, List<String>> header,
         @Nullable String method,
@@ -44,8 +45,7 @@ public record HealthCheckDefinition(
         @Nullable String aliasNode,
         @Nullable String aliasService,
         @Nullable Duration ttl) {
-    public static final HealthCheckDefinition NONE =
-            new HealthCheckDefinition(
-                    null, null, null, null, null, null, null, false, null, false, null, false, null,
-                    0, null, null, null, null, false, null, false, null, null, null, null, null);
+    public static final HealthCheckDefinition NONE = new HealthCheckDefinition(
+            null, null, null, null, null, null, null, false, null, false, null, false, null, 0, null, null, null, null,
+            false, null, false, null, null, null, null, null);
 }

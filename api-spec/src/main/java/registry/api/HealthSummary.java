@@ -10,23 +10,19 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.LowercaseEnums;
 
 /**
- * The response of {@code GET /v1/health/summary}: the overall health of the cluster and its current
- * problems. When it is read, an enum value that only a newer version knows becomes {@code OTHER} or
- * {@code UNKNOWN}.
+ * The response of {@code GET /v1/health/summary}: the overall health of the cluster and its current problems. When it
+ * is read, an enum value that only a newer version knows becomes {@code OTHER} or {@code UNKNOWN}.
  *
- * @param state the state of the most severe problem. If there is no problem, the state is {@code
- *     HEALTHY}, or {@code UNKNOWN} if ACLs hid some of the data.
- * @param message a short headline for the most severe problems, or for the overall state if there
- *     is no problem
- * @param leader whether the cluster has a reachable leader. Without a leader, the other fields may
- *     be stale.
+ * @param state the state of the most severe problem. If there is no problem, the state is {@code HEALTHY}, or
+ *     {@code UNKNOWN} if ACLs hid some of the data.
+ * @param message a short headline for the most severe problems, or for the overall state if there is no problem
+ * @param leader whether the cluster has a reachable leader. Without a leader, the other fields may be stale.
  * @param complete whether the caller's token was allowed to read all of the data
  * @param services the number of services that were evaluated
- * @param totals the number of instances, nodes and servers, or null if the agent could not reach a
- *     server
+ * @param totals the number of instances, nodes and servers, or null if the agent could not reach a server
  * @param problems one problem for each cause, most severe first
- * @param serviceStates the services that are not healthy, most severe first. The service in the
- *     request's {@code ?service} parameter is included even if it is healthy.
+ * @param serviceStates the services that are not healthy, most severe first. The service in the request's
+ *     {@code ?service} parameter is included even if it is healthy.
  * @param serverStates the Raft servers that the caller may read, sorted by name
  */
 public record HealthSummary(
@@ -65,24 +61,14 @@ public record HealthSummary(
     }
 
     public HealthSummary withServerStates(List<ServerState> servers) {
-        return new HealthSummary(
-                state,
-                message,
-                leader,
-                complete,
-                services,
-                totals,
-                problems,
-                serviceStates,
-                servers);
+        return new HealthSummary(state, message, leader, complete, services, totals, problems, serviceStates, servers);
     }
 
     /**
      * The state of one server. Unlike the catalog, it stays current without a leader.
      *
      * @param problem why this voter is unavailable, or an empty string
-     * @param lastSnapshot the time of its last successful scheduled snapshot, or null if none is
-     *     known
+     * @param lastSnapshot the time of its last successful scheduled snapshot, or null if none is known
      */
     public record ServerState(
             String name,
@@ -92,15 +78,15 @@ public record HealthSummary(
             boolean snapshotsFailing) {}
 
     /**
-     * The number of service instances, nodes and servers in the cluster. Instances and nodes are
-     * counted only if the caller's token can read them.
+     * The number of service instances, nodes and servers in the cluster. Instances and nodes are counted only if the
+     * caller's token can read them.
      *
      * @param instances the total number of instances of all services that the summary covers
      * @param passingInstances the number of instances whose checks are all passing and not flapping
      * @param servers the number of Raft voters
      * @param healthyServers the number of voters that are available
-     * @param failureTolerance how many more servers can fail without the cluster losing quorum, or
-     *     0 if there is no leader
+     * @param failureTolerance how many more servers can fail without the cluster losing quorum, or 0 if there is no
+     *     leader
      * @param loadBalancers the number of HAProxy instances whose status is being reported
      */
     public record Totals(
@@ -143,10 +129,7 @@ public record HealthSummary(
         SERVICE,
         HAPROXY,
         NODE,
-        /**
-         * An HAProxy backend. The summary has it only in symptoms, for a service in another
-         * datacenter.
-         */
+        /** An HAProxy backend. The summary has it only in symptoms, for a service in another datacenter. */
         BACKEND,
         OTHER;
 
@@ -225,15 +208,14 @@ public record HealthSummary(
      * One cause of failures, together with the services that it affects.
      *
      * @param id unique in the summary, and unchanged while the problem lasts
-     * @param name the name of the affected service or node, or an empty string if there is no
-     *     single one. For HAProxy, this is the node on which it runs.
+     * @param name the name of the affected service or node, or an empty string if there is no single one. For HAProxy,
+     *     this is the node on which it runs.
      * @param title a short phrase that names the affected component
      * @param detail the explanation that follows the title, or an empty string
      * @param since when the problem started, or null if unknown
      * @param services the names of the affected services
      * @param causes the failing checks, as in {@link ServiceState#causes}
-     * @param symptoms the outages and risks of the problem. Empty for planned work, such as
-     *     maintenance.
+     * @param symptoms the outages and risks of the problem. Empty for planned work, such as maintenance.
      */
     public record Problem(
             String id,
@@ -256,8 +238,8 @@ public record HealthSummary(
         }
 
         /**
-         * Returns a risk without advice, start time, services or causes. Its ID consists of the
-         * subject and the name, or is the kind if the name is empty.
+         * Returns a risk without advice, start time, services or causes. Its ID consists of the subject and the name,
+         * or is the kind if the name is empty.
          */
         public static Problem of(Kind kind, State state, String name, String title, String detail) {
             String id = name.isEmpty() ? kind.jsonValue() : kind.subject().jsonValue() + ":" + name;
@@ -280,8 +262,7 @@ public record HealthSummary(
 
         /** Returns a copy with another ID, whose only symptom is a risk with that ID. */
         public Problem withId(String id) {
-            return copy(
-                    id, advice, since, services, causes, List.of(Symptom.risk(subject, name, id)));
+            return copy(id, advice, since, services, causes, List.of(Symptom.risk(subject, name, id)));
         }
 
         public Problem withAdvice(List<Advice> advice) {
@@ -334,16 +315,14 @@ public record HealthSummary(
     }
 
     /**
-     * One outage or risk. It stays equal for as long as it lasts, even if it moves to another
-     * problem.
+     * One outage or risk. It stays equal for as long as it lasts, even if it moves to another problem.
      *
      * @param name the service or node, as in {@link Problem#name}
-     * @param part distinguishes the symptoms of one component, such as the instances of a service.
-     *     For the outage of an HAProxy backend, it is the backend's key.
+     * @param part distinguishes the symptoms of one component, such as the instances of a service. For the outage of an
+     *     HAProxy backend, it is the backend's key.
      * @param outage whether clients are affected
      */
-    public record Symptom(
-            Subject subject, String name, String part, boolean outage, Timing timing) {
+    public record Symptom(Subject subject, String name, String part, boolean outage, Timing timing) {
         public Symptom {
             subject = Objects.requireNonNullElse(subject, Subject.OTHER);
             timing = Objects.requireNonNullElse(timing, Timing.CONTINUOUS);
@@ -357,9 +336,7 @@ public record HealthSummary(
             return new Symptom(subject, name, part, false, Timing.CONTINUOUS);
         }
 
-        /**
-         * Returns the risk that a service's requests fail in a backend of the HAProxy on a node.
-         */
+        /** Returns the risk that a service's requests fail in a backend of the HAProxy on a node. */
         public static Symptom failedRequests(String service, String key, String node) {
             return new Symptom(Subject.SERVICE, service, key + "@" + node, false, Timing.EXPIRING);
         }
@@ -406,11 +383,10 @@ public record HealthSummary(
     /**
      * The health of one service, as its clients experience it.
      *
-     * @param since when the service entered this state, or null if that is unknown or the service
-     *     is healthy
+     * @param since when the service entered this state, or null if that is unknown or the service is healthy
      * @param healthy the number of instances whose checks are all passing and not flapping
-     * @param causes the failing checks, at most {@link #MAX_CAUSES}. Warnings come after all other
-     *     checks. Within each group, checks that affect more instances come first.
+     * @param causes the failing checks, at most {@link #MAX_CAUSES}. Warnings come after all other checks. Within each
+     *     group, checks that affect more instances come first.
      * @param backends the keys of the HAProxy backends through which clients reach the service
      */
     public record ServiceState(
@@ -433,14 +409,13 @@ public record HealthSummary(
     /**
      * A failing or flapping check that causes a problem.
      *
-     * @param since when the check entered its current status or the node became unreachable, or
-     *     null if unknown
-     * @param output the first line of the check's output, or the reason for maintenance. If the
-     *     check is flapping and currently passing, this is the output of its last failure.
-     * @param changes how many times a flapping check changed its status in the last minute, or 0 if
-     *     the check is not flapping
-     * @param instances the IDs of the service instances that this check affects. The list is empty
-     *     if the problem does not concern a service.
+     * @param since when the check entered its current status or the node became unreachable, or null if unknown
+     * @param output the first line of the check's output, or the reason for maintenance. If the check is flapping and
+     *     currently passing, this is the output of its last failure.
+     * @param changes how many times a flapping check changed its status in the last minute, or 0 if the check is not
+     *     flapping
+     * @param instances the IDs of the service instances that this check affects. The list is empty if the problem does
+     *     not concern a service.
      */
     public record Cause(
             String node,

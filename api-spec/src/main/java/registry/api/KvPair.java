@@ -10,14 +10,17 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.UnsignedLongJson;
 
 /**
- * An entry of the key-value store. {@code value} is null if the value is empty. {@code flags} is an
- * unsigned 64-bit number.
+ * An entry of the key-value store. {@code value} is null if the value is empty. {@code flags} is an unsigned 64-bit
+ * number.
  */
 @JsonSerialize(using = KvPair.Writer.class)
 public record KvPair(
         long lockIndex,
         String key,
-        @JsonDeserialize(using = UnsignedLongJson.Reader.class) long flags,
+
+        @JsonDeserialize(using = UnsignedLongJson.Reader.class)
+        long flags,
+
         byte @Nullable [] value,
         @Nullable String session,
         long createIndex,
@@ -32,13 +35,12 @@ public record KvPair(
     }
 
     /**
-     * A hand-written serializer. It is twice as fast as reflection, which matters for recursive
-     * reads of thousands of keys.
+     * A hand-written serializer. It is twice as fast as reflection, which matters for recursive reads of thousands of
+     * keys.
      */
     static final class Writer extends JsonSerializer<KvPair> {
         @Override
-        public void serialize(KvPair pair, JsonGenerator out, SerializerProvider provider)
-                throws IOException {
+        public void serialize(KvPair pair, JsonGenerator out, SerializerProvider provider) throws IOException {
             out.writeStartObject();
             out.writeNumberField("LockIndex", pair.lockIndex);
             out.writeStringField("Key", pair.key);

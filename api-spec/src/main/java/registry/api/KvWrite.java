@@ -5,9 +5,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * A write to the key-value store.
  *
- * @param index the modify index that the key must have for {@code CAS} and {@code DELETE_CAS} to
- *     succeed. The value 0 requires that the key does not exist. {@code DELETE_CAS} of a missing
- *     key succeeds with any index.
+ * @param index the modify index that the key must have for {@code CAS} and {@code DELETE_CAS} to succeed. The value 0
+ *     requires that the key does not exist. {@code DELETE_CAS} of a missing key succeeds with any index.
  * @param session the ID of the session for {@code LOCK} and {@code UNLOCK}
  */
 public record KvWrite(

@@ -3,8 +3,8 @@ package registry.api;
 import java.util.SortedMap;
 
 /**
- * A gossip member, as {@code GET /v1/agent/members} returns it in Consul 1.9.8. {@code status} is 0
- * (none), 1 (alive), 2 (leaving), 3 (left) or 4 (failed).
+ * A gossip member, as {@code GET /v1/agent/members} returns it in Consul 1.9.8. {@code status} is 0 (none), 1 (alive),
+ * 2 (leaving), 3 (left) or 4 (failed).
  */
 public record Member(
         String name,
@@ -24,8 +24,7 @@ public record Member(
     public static final String WAN_PORT_TAG = "wan_join_port";
 
     /** Returns a member that reports the protocol versions of Consul 1.9.8. */
-    public static Member of(
-            String name, String addr, int port, SortedMap<String, String> tags, int status) {
+    public static Member of(String name, String addr, int port, SortedMap<String, String> tags, int status) {
         return new Member(
                 name,
                 addr,

@@ -8,10 +8,9 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 
 /**
- * Normalizes the {@code Proxy} and {@code Connect} fields of a service. The registry has no service
- * mesh, so it only stores and returns these settings. Unset fields are removed. If a service has no
- * mesh settings, Consul clients expect {@code Proxy} to be {@code {"MeshGateway":{},"Expose":{}}}
- * and {@code Connect} to be {@code {}}.
+ * Normalizes the {@code Proxy} and {@code Connect} fields of a service. The registry has no service mesh, so it only
+ * stores and returns these settings. Unset fields are removed. If a service has no mesh settings, Consul clients expect
+ * {@code Proxy} to be {@code {"MeshGateway":{},"Expose":{}}} and {@code Connect} to be {@code {}}.
  */
 final class MeshSettings {
     static final JsonNode NO_PROXY = with(object(), "MeshGateway", object(), "Expose", object());
@@ -50,8 +49,7 @@ final class MeshSettings {
         return JsonNodeFactory.instance.objectNode();
     }
 
-    private static ObjectNode with(
-            ObjectNode object, String name, JsonNode value, String other, JsonNode otherValue) {
+    private static ObjectNode with(ObjectNode object, String name, JsonNode value, String other, JsonNode otherValue) {
         object.set(name, value);
         object.set(other, otherValue);
         return object;

@@ -10,11 +10,10 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A service instance on a node. {@code socketPath}, {@code locality}, {@code proxy} and {@code
- * connect} are stored and returned for compatibility with Consul.
+ * A service instance on a node. {@code socketPath}, {@code locality}, {@code proxy} and {@code connect} are stored and
+ * returned for compatibility with Consul.
  *
- * @param kind the role in a service mesh, such as {@code connect-proxy}, or an empty string for an
- *     ordinary service
+ * @param kind the role in a service mesh, such as {@code connect-proxy}, or an empty string for an ordinary service
  * @param meta the metadata, or null if there is none
  * @param socketPath the path of the Unix socket on which the instance listens
  */
@@ -25,13 +24,22 @@ public record NodeService(
         String service,
         List<String> tags,
         String address,
-        @JsonInclude(JsonInclude.Include.NON_EMPTY)
-                @Nullable SortedMap<String, ServiceAddress> taggedAddresses,
+
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable
+        SortedMap<String, ServiceAddress> taggedAddresses,
+
         @Nullable SortedMap<String, String> meta,
         int port,
-        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable String socketPath,
-        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable Locality locality,
-        @JsonProperty(defaultValue = "{\"Passing\":1,\"Warning\":1}") Weights weights,
+
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable
+        String socketPath,
+
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) @Nullable
+        Locality locality,
+
+        @JsonProperty(defaultValue = "{\"Passing\":1,\"Warning\":1}")
+        Weights weights,
+
         boolean enableTagOverride,
         JsonNode proxy,
         JsonNode connect,
@@ -44,15 +52,11 @@ public record NodeService(
     }
 
     /**
-     * Returns a service instance that has no service mesh settings. The instance's address is
-     * empty, so clients use the node's address.
+     * Returns a service instance that has no service mesh settings. The instance's address is empty, so clients use the
+     * node's address.
      */
     public static NodeService of(
-            String id,
-            String service,
-            List<String> tags,
-            @Nullable SortedMap<String, String> meta,
-            int port) {
+            String id, String service, List<String> tags, @Nullable SortedMap<String, String> meta, int port) {
         return of(n -> {
             n.id = id;
             n.service = service;
@@ -70,17 +74,16 @@ public record NodeService(
     }
 
     /**
-     * Returns the destination services of a {@code connect-proxy}, or an empty list for any other
-     * kind. The field names in {@code Proxy} are stored as the client spelled them, so {@code
-     * DestinationServiceName} is matched regardless of case and underscores.
+     * Returns the destination services of a {@code connect-proxy}, or an empty list for any other kind. The field names
+     * in {@code Proxy} are stored as the client spelled them, so {@code DestinationServiceName} is matched regardless
+     * of case and underscores.
      */
     public static List<String> proxyDestinations(String kind, @Nullable JsonNode proxy) {
         if (proxy == null || !kind.equals("connect-proxy")) {
             return List.of();
         }
         return proxy.properties().stream()
-                .filter(field ->
-                        field.getKey().replace("_", "").equalsIgnoreCase("DestinationServiceName"))
+                .filter(field -> field.getKey().replace("_", "").equalsIgnoreCase("DestinationServiceName"))
                 .map(field -> field.getValue().asText())
                 .toList();
     }

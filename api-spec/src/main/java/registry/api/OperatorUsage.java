@@ -7,11 +7,8 @@ import java.util.Map;
  *
  * @param usage the size of the catalog, by datacenter
  */
-public record OperatorUsage(
-        Map<String, Counts> usage, long index, long lastContact, boolean knownLeader) {
-    /**
-     * The size of one datacenter's catalog. The built-in {@code consul} service is not billable.
-     */
+public record OperatorUsage(Map<String, Counts> usage, long index, long lastContact, boolean knownLeader) {
+    /** The size of one datacenter's catalog. The built-in {@code consul} service is not billable. */
     public record Counts(
             int nodes,
             int services,

@@ -9,10 +9,5 @@ import java.util.List;
  */
 public record RaftConfiguration(List<RaftServer> servers, long index) {
     public record RaftServer(
-            String id,
-            String node,
-            String address,
-            boolean leader,
-            String protocolVersion,
-            boolean voter) {}
+            String id, String node, String address, boolean leader, String protocolVersion, boolean voter) {}
 }

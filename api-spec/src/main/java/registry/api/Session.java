@@ -6,14 +6,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * A session, which can hold locks until it is invalidated.
  *
- * @param lockDelay how long the session's locks remain unavailable after it is invalidated, in
- *     nanoseconds
- * @param behavior what happens to the locked keys on invalidation: {@link #RELEASE} or {@link
- *     #DELETE}
- * @param ttl the TTL as the client wrote it. The session does not expire if the TTL is empty or
- *     zero.
- * @param nodeChecks the IDs of the node checks that invalidate the session when they become
- *     critical or are removed
+ * @param lockDelay how long the session's locks remain unavailable after it is invalidated, in nanoseconds
+ * @param behavior what happens to the locked keys on invalidation: {@link #RELEASE} or {@link #DELETE}
+ * @param ttl the TTL as the client wrote it. The session does not expire if the TTL is empty or zero.
+ * @param nodeChecks the IDs of the node checks that invalidate the session when they become critical or are removed
  */
 public record Session(
         String id,
@@ -38,16 +34,6 @@ public record Session(
     }
 
     public Session withIndexes(long created, long modified) {
-        return new Session(
-                id,
-                name,
-                node,
-                lockDelay,
-                behavior,
-                ttl,
-                nodeChecks,
-                serviceChecks,
-                created,
-                modified);
+        return new Session(id, name, node, lockDelay, behavior, ttl, nodeChecks, serviceChecks, created, modified);
     }
 }

@@ -10,10 +10,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.UnsignedLongJson;
 
-/**
- * A list of operations that are applied atomically. See
- * developer.hashicorp.com/consul/api-docs/txn.
- */
+/** A list of operations that are applied atomically. See developer.hashicorp.com/consul/api-docs/txn. */
 public record Txn(List<Op> ops) {
     public Txn {
         ops = List.copyOf(ops);
@@ -25,8 +22,8 @@ public record Txn(List<Op> ops) {
     }
 
     /**
-     * One operation of a transaction. Normally exactly one of the four fields is set. If all four
-     * are null, the operation has no effect.
+     * One operation of a transaction. Normally exactly one of the four fields is set. If all four are null, the
+     * operation has no effect.
      */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Op(
@@ -39,9 +36,9 @@ public record Txn(List<Op> ops) {
         private static final Set<String> WRITES = Set.of("set", "cas", "delete", "delete-cas");
 
         /**
-         * Returns whether this operation is a write. An unknown verb does not count as a write. If
-         * more than one of the KV, node, service and check fields is set, only the first in that
-         * order counts. Servers authorize and execute only that field.
+         * Returns whether this operation is a write. An unknown verb does not count as a write. If more than one of the
+         * KV, node, service and check fields is set, only the first in that order counts. Servers authorize and execute
+         * only that field.
          */
         boolean writes() {
             if (kv != null) {
@@ -60,20 +57,22 @@ public record Txn(List<Op> ops) {
     /**
      * An operation on a key.
      *
-     * @param verb the verb as Consul spells it, such as {@code delete-tree}; this record does not
-     *     validate it
+     * @param verb the verb as Consul spells it, such as {@code delete-tree}; this record does not validate it
      * @param index the modify index that the check-and-set verbs expect
      */
     public record Kv(
             String verb,
             String key,
             byte @Nullable [] value,
+
             @JsonSerialize(using = UnsignedLongJson.Writer.class)
-                    @JsonDeserialize(using = UnsignedLongJson.Reader.class)
-                    long flags,
+            @JsonDeserialize(using = UnsignedLongJson.Reader.class)
+            long flags,
+
             @JsonSerialize(using = UnsignedLongJson.Writer.class)
-                    @JsonDeserialize(using = UnsignedLongJson.Reader.class)
-                    long index,
+            @JsonDeserialize(using = UnsignedLongJson.Reader.class)
+            long index,
+
             String session) {}
 
     /** An operation on a node. The check-and-set verbs compare the node's modify index. */
@@ -84,8 +83,7 @@ public record Txn(List<Op> ops) {
     }
 
     /**
-     * An operation on a service instance. The check-and-set verbs compare the instance's modify
-     * index.
+     * An operation on a service instance. The check-and-set verbs compare the instance's modify index.
      *
      * @param node the name of the instance's node
      */

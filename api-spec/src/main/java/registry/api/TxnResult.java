@@ -13,17 +13,22 @@ import registry.api.json.Json;
 /**
  * The outcome of a transaction. Exactly one of the two fields is null.
  *
- * @param results the objects that the operations read or wrote, in order. Each object is looked up
- *     only when the iteration reaches it. Holding all results in memory would be too expensive,
- *     because one transaction can read a large key tree many times.
+ * @param results the objects that the operations read or wrote, in order. Each object is looked up only when the
+ *     iteration reaches it. Holding all results in memory would be too expensive, because one transaction can read a
+ *     large key tree many times.
  */
-public record TxnResult(@Nullable Iterable<Row> results, @Nullable List<Failure> errors) {
+public record TxnResult(
+        @Nullable Iterable<Row> results, @Nullable List<Failure> errors) {
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Row(
             @JsonProperty("KV") @Nullable KvPair kv,
             @Nullable Node node,
-            @JsonSerialize(converter = NullTags.class) @Nullable NodeService service,
-            @JsonSerialize(converter = NullTags.class) @Nullable HealthCheck check) {
+
+            @JsonSerialize(converter = NullTags.class) @Nullable
+            NodeService service,
+
+            @JsonSerialize(converter = NullTags.class) @Nullable
+            HealthCheck check) {
         public static Row of(KvPair pair) {
             return new Row(pair, null, null, null);
         }
@@ -45,15 +50,13 @@ public record TxnResult(@Nullable Iterable<Row> results, @Nullable List<Failure>
                     ? kv.modifyIndex()
                     : node != null
                             ? node.modifyIndex()
-                            : service != null
-                                    ? service.modifyIndex()
-                                    : check != null ? check.modifyIndex() : 0;
+                            : service != null ? service.modifyIndex() : check != null ? check.modifyIndex() : 0;
         }
     }
 
     /**
-     * A JSON converter for services and checks that replaces an empty tag list with null. Consul
-     * does the same in transaction results and in the responses of its UI endpoints.
+     * A JSON converter for services and checks that replaces an empty tag list with null. Consul does the same in
+     * transaction results and in the responses of its UI endpoints.
      */
     public static final class NullTags extends StdConverter<Object, JsonNode> {
         @Override

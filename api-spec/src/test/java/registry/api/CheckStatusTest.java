@@ -33,7 +33,8 @@ class CheckStatusTest {
         "unknown, critical, critical"
     })
     void aggregatesToWorstStatusInAnyOrder(String one, String other, String expected) {
-        List<HealthCheck> checks = Stream.of(one, other).map(status -> check("http", status)).toList();
+        List<HealthCheck> checks =
+                Stream.of(one, other).map(status -> check("http", status)).toList();
 
         assertThat(CheckStatus.aggregate(checks)).isEqualTo(expected);
         assertThat(CheckStatus.aggregate(checks.reversed())).isEqualTo(expected);

@@ -8,10 +8,10 @@ import org.junit.jupiter.api.Test;
 class OutdatedOutputTest {
     @Test
     void recognizesExactlyTheStoredText() {
-        String stored =
-                "The node has failed, left or rebooted since the last result. Waiting for a new result.";
+        String stored = "The node has failed, left or rebooted since the last result. Waiting for a new result.";
 
         assertThat(HealthCheck.of(c -> c.output = stored).isOutdated()).isTrue();
-        assertThat(HealthCheck.of(c -> c.output = "Output: " + stored).isOutdated()).isFalse();
+        assertThat(HealthCheck.of(c -> c.output = "Output: " + stored).isOutdated())
+                .isFalse();
     }
 }

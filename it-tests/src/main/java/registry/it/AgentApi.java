@@ -10,15 +10,14 @@ import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
 
 /**
- * The HTTP API of an agent under test. These methods use the shared timeout of all waits. If the
- * timeout of a request matters, use {@link #client} instead.
+ * The HTTP API of an agent under test. These methods use the shared timeout of all waits. If the timeout of a request
+ * matters, use {@link #client} instead.
  */
 public interface AgentApi {
     RegistryClient client();
 
     /** Returns the response without checking its status. */
-    default Response send(String method, String path, String body)
-            throws IOException, InterruptedException {
+    default Response send(String method, String path, String body) throws IOException, InterruptedException {
         return client().send(method, path, body.getBytes(UTF_8), WAIT_TIMEOUT);
     }
 
@@ -58,9 +57,7 @@ public interface AgentApi {
 
     private static Response requireOk(String path, Response response) {
         if (response.status() != 200) {
-            throw new AssertionError(
-                    "%s returned status %d: %s"
-                            .formatted(path, response.status(), response.text()));
+            throw new AssertionError("%s returned status %d: %s".formatted(path, response.status(), response.text()));
         }
         return response;
     }

@@ -19,9 +19,9 @@ import registry.common.harness.LoggedProcess;
 import registry.common.os.DurableFiles;
 
 /**
- * An agent that is launched from the packaged distribution as a separate process, with its own
- * ports and data directory. The process can be stopped and restarted. {@link Builder#start} and
- * {@link #restart} block until the agent {@linkplain #isReady is ready}.
+ * An agent that is launched from the packaged distribution as a separate process, with its own ports and data
+ * directory. The process can be stopped and restarted. {@link Builder#start} and {@link #restart} block until the agent
+ * {@linkplain #isReady is ready}.
  *
  * <p>This class is not thread-safe, except for {@link #client}, {@link #http} and {@link #log}.
  */
@@ -74,11 +74,10 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
         }
 
         /**
-         * Enables ACLs with the default policy {@code deny}, and configures one token. {@link
-         * AgentProcess#client} sends this token with its requests.
+         * Enables ACLs with the default policy {@code deny}, and configures one token. {@link AgentProcess#client}
+         * sends this token with its requests.
          *
-         * @param tokenType the name of the setting under {@code acl.tokens}, such as {@code
-         *     initial_management}
+         * @param tokenType the name of the setting under {@code acl.tokens}, such as {@code initial_management}
          * @param secret the token's secret ID
          */
         public Builder denyByDefault(String tokenType, String secret) {
@@ -89,17 +88,14 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
             return with("acl", acl).token(secret);
         }
 
-        /**
-         * Removes a key from the configuration file, such as one that this builder sets by default.
-         */
+        /** Removes a key from the configuration file, such as one that this builder sets by default. */
         public Builder without(String key) {
             config.remove(key);
             return this;
         }
 
         /**
-         * Sets the address at which this JVM reaches the HTTP API. The default is the agent's HTTP
-         * port on 127.0.0.1.
+         * Sets the address at which this JVM reaches the HTTP API. The default is the agent's HTTP port on 127.0.0.1.
          */
         Builder reachedAt(String host, int port) {
             api = URI.create("http://" + host + ":" + port);
@@ -119,8 +115,8 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
         }
 
         /**
-         * Sets the arguments to put before the agent's command line. For example, {@link
-         * Sandbox#commandPrefix} runs the agent in a sandbox.
+         * Sets the arguments to put before the agent's command line. For example, {@link Sandbox#commandPrefix} runs
+         * the agent in a sandbox.
          */
         public Builder commandPrefix(List<String> args) {
             prefix = List.copyOf(args);
@@ -134,8 +130,8 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
         }
 
         /**
-         * Sets a data directory that is kept when the agent is closed. By default, the agent uses a
-         * temporary directory and deletes it on close.
+         * Sets a data directory that is kept when the agent is closed. By default, the agent uses a temporary directory
+         * and deletes it on close.
          */
         public Builder dataDir(Path directory) {
             dataDir = directory;
@@ -143,8 +139,8 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
         }
 
         /**
-         * Sets the HTTP, DNS, LAN gossip, server RPC and WAN gossip ports, in that order. Unless
-         * exactly five ports are given, the agent uses free ports instead.
+         * Sets the HTTP, DNS, LAN gossip, server RPC and WAN gossip ports, in that order. Unless exactly five ports are
+         * given, the agent uses free ports instead.
          */
         public Builder ports(int... agentPorts) {
             ports = agentPorts.clone();
@@ -157,9 +153,7 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
             return this;
         }
 
-        /**
-         * Writes the agent's configuration file and returns the agent without starting its process.
-         */
+        /** Writes the agent's configuration file and returns the agent without starting its process. */
         public AgentProcess prepare() {
             return new AgentProcess(this);
         }
@@ -188,9 +182,7 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
             int[] ports = setup.ports.length == 5 ? setup.ports : Ports.free(5);
             setup.config.putIfAbsent("data_dir", dataDir.toString());
             setup.config.putIfAbsent("ports", portKeys(ports, setup.httpsPort));
-            Files.writeString(
-                    configFile,
-                    JSON.writerWithDefaultPrettyPrinter().writeValueAsString(setup.config));
+            Files.writeString(configFile, JSON.writerWithDefaultPrettyPrinter().writeValueAsString(setup.config));
             URI local = URI.create("http://127.0.0.1:" + ports[0]);
             client = new RegistryClient(setup.api == null ? local : setup.api, setup.token);
         } catch (IOException e) {
@@ -199,15 +191,13 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
     }
 
     /**
-     * Changes a key of the configuration file. The change takes effect when the agent restarts or
-     * reloads its configuration.
+     * Changes a key of the configuration file. The change takes effect when the agent restarts or reloads its
+     * configuration.
      */
     public void reconfigure(String key, Object value) {
         setup.config.put(key, value);
         try {
-            Files.writeString(
-                    configFile,
-                    JSON.writerWithDefaultPrettyPrinter().writeValueAsString(setup.config));
+            Files.writeString(configFile, JSON.writerWithDefaultPrettyPrinter().writeValueAsString(setup.config));
         } catch (IOException e) {
             throw new IllegalStateException("failed to write " + configFile, e);
         }
@@ -228,10 +218,7 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
         setup.command = executable;
     }
 
-    /**
-     * Returns a builder whose defaults describe a single server named {@code n1} on free ports of
-     * 127.0.0.1.
-     */
+    /** Returns a builder whose defaults describe a single server named {@code n1} on free ports of 127.0.0.1. */
     public static Builder agent() {
         return new Builder();
     }
@@ -254,8 +241,7 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
      */
     public Process spawn() {
         var command = new ArrayList<>(setup.prefix);
-        command.addAll(
-                List.of(setup.command.toString(), "agent", "-config-file", configFile.toString()));
+        command.addAll(List.of(setup.command.toString(), "agent", "-config-file", configFile.toString()));
         command.addAll(setup.arguments);
         var builder = new ProcessBuilder(command);
         Launcher.removeConsulVariables(builder);
@@ -273,8 +259,7 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
     /**
      * Blocks until the agent {@linkplain #isReady is ready}.
      *
-     * @throws AssertionError if the process exits, or if the agent is not ready within three
-     *     minutes
+     * @throws AssertionError if the process exits, or if the agent is not ready within three minutes
      */
     public void awaitReady() {
         try {
@@ -286,19 +271,13 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
                     .until(this::isReady);
         } catch (ConditionTimeoutException | org.awaitility.core.TerminalFailureException e) {
             throw new AssertionError(
-                    setup.config.get("node_name")
-                            + " is not ready: "
-                            + e.getMessage()
-                            + "\n"
-                            + logTail(),
-                    e);
+                    setup.config.get("node_name") + " is not ready: " + e.getMessage() + "\n" + logTail(), e);
         }
     }
 
     /**
-     * Returns whether the agent is ready. An agent is ready when it knows the leader and the
-     * catalog has a {@code serfHealth} check for its node. In addition, at least one check of that
-     * node must be passing.
+     * Returns whether the agent is ready. An agent is ready when it knows the leader and the catalog has a
+     * {@code serfHealth} check for its node. In addition, at least one check of that node must be passing.
      */
     public boolean isReady() {
         try {
@@ -306,8 +285,7 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
             if (leader.status() != 200 || leader.text().length() <= 2) {
                 return false;
             }
-            var health =
-                    client.get("/v1/health/node/" + setup.config.get("node_name"), REQUEST_TIMEOUT);
+            var health = client.get("/v1/health/node/" + setup.config.get("node_name"), REQUEST_TIMEOUT);
             return health.status() == 200
                     && health.text().contains("\"serfHealth\"")
                     && health.text().contains("\"passing\"");
@@ -324,8 +302,8 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
     }
 
     /**
-     * Returns whether the process has exited unexpectedly. An exit is expected if the test killed
-     * the running process with {@link #kill} or has called {@link #awaitExit}.
+     * Returns whether the process has exited unexpectedly. An exit is expected if the test killed the running process
+     * with {@link #kill} or has called {@link #awaitExit}.
      */
     public boolean exitedUnexpectedly() {
         return process.hasExited() && !exitExpected;
@@ -358,10 +336,7 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
         awaitExit(EXIT_TIMEOUT);
     }
 
-    /**
-     * Sends a signal by name, such as {@code HUP}. For {@code STOP}, blocks until all threads have
-     * stopped.
-     */
+    /** Sends a signal by name, such as {@code HUP}. For {@code STOP}, blocks until all threads have stopped. */
     public void signal(String name) {
         try {
             process.signal(name);
@@ -413,8 +388,8 @@ public final class AgentProcess implements AgentApi, AutoCloseable {
     }
 
     /**
-     * Returns the temporary directory that contains the agent's configuration file and log. {@link
-     * #close} deletes this directory.
+     * Returns the temporary directory that contains the agent's configuration file and log. {@link #close} deletes this
+     * directory.
      */
     public Path directory() {
         return directory;

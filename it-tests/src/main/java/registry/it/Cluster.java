@@ -18,11 +18,11 @@ import org.jspecify.annotations.Nullable;
 import registry.testsupport.Prerequisites;
 
 /**
- * A test cluster with network fault injection. Each server and client agent is launched from the
- * packaged distribution as a separate process in its own network namespace.
+ * A test cluster with network fault injection. Each server and client agent is launched from the packaged distribution
+ * as a separate process in its own network namespace.
  *
- * <p>If network namespaces are unavailable, each node gets its own loopback address instead. A
- * warning is then printed to standard error, and network faults cannot be injected.
+ * <p>If network namespaces are unavailable, each node gets its own loopback address instead. A warning is then printed
+ * to standard error, and network faults cannot be injected.
  *
  * <p>This class is not thread-safe, but the nodes' HTTP clients are.
  */
@@ -90,8 +90,8 @@ public final class Cluster implements AutoCloseable {
         }
 
         /**
-         * Gives each node its own {@link CrashableDisk} of the given size, for disk-full and
-         * power-loss tests. Requires root.
+         * Gives each node its own {@link CrashableDisk} of the given size, for disk-full and power-loss tests. Requires
+         * root.
          */
         public Builder disks(int mebibytes) {
             diskMebibytes = mebibytes;
@@ -99,8 +99,8 @@ public final class Cluster implements AutoCloseable {
         }
 
         /**
-         * Requests a separate, adjustable wall clock for each node, for clock skew tests. The
-         * cluster fails to start if the host has no C compiler.
+         * Requests a separate, adjustable wall clock for each node, for clock skew tests. The cluster fails to start if
+         * the host has no C compiler.
          */
         public Builder clocks() {
             clocks = true;
@@ -113,17 +113,13 @@ public final class Cluster implements AutoCloseable {
             return this;
         }
 
-        /**
-         * Starts the initial servers and the client agents concurrently, and blocks until all are
-         * ready.
-         */
+        /** Starts the initial servers and the client agents concurrently, and blocks until all are ready. */
         public Cluster start() {
             Cluster cluster = prepare();
             try {
-                cluster.restart(
-                        cluster.nodes.stream()
-                                .filter(node -> !cluster.later.contains(node))
-                                .toList());
+                cluster.restart(cluster.nodes.stream()
+                        .filter(node -> !cluster.later.contains(node))
+                        .toList());
                 return cluster;
             } catch (RuntimeException | Error e) {
                 cluster.close();
@@ -132,8 +128,7 @@ public final class Cluster implements AutoCloseable {
         }
 
         /**
-         * Creates the network and the configuration of every node, and returns the cluster without
-         * starting any agent.
+         * Creates the network and the configuration of every node, and returns the cluster without starting any agent.
          */
         public Cluster prepare() {
             int size = servers + later + clients;
@@ -157,8 +152,8 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * Returns a builder for a cluster with the given number of servers. Servers are named s1, s2
-     * and so on, and client agents c1, c2 and so on.
+     * Returns a builder for a cluster with the given number of servers. Servers are named s1, s2 and so on, and client
+     * agents c1, c2 and so on.
      */
     public static Builder of(int servers) {
         return new Builder(servers);
@@ -168,18 +163,14 @@ public final class Cluster implements AutoCloseable {
         try {
             return new Network(size);
         } catch (IOException e) {
-            System.err.println(
-                    "using loopback addresses, so network faults cannot be injected: "
-                            + e.getMessage());
+            System.err.println("using loopback addresses, so network faults cannot be injected: " + e.getMessage());
             return null;
         }
     }
 
     private void addNodes(Builder plan) throws IOException {
         List<String> addresses =
-                network == null
-                        ? loopback(plan.servers + plan.later + plan.clients)
-                        : network.addresses();
+                network == null ? loopback(plan.servers + plan.later + plan.clients) : network.addresses();
         List<String> seeds = addresses.subList(0, plan.servers);
         int servers = plan.servers + plan.later;
         for (int i = 0; i < addresses.size(); i++) {
@@ -194,24 +185,16 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * Returns addresses from a loopback subnet. The subnet is derived from the PID and a reserved
-     * port, to avoid collisions with concurrent test JVMs.
+     * Returns addresses from a loopback subnet. The subnet is derived from the PID and a reserved port, to avoid
+     * collisions with concurrent test JVMs.
      */
     private static List<String> loopback(int size) {
-        String block =
-                "127.%d.%d."
-                        .formatted(
-                                64 + ProcessHandle.current().pid() % 128, Ports.free(1)[0] % 256);
+        String block = "127.%d.%d.".formatted(64 + ProcessHandle.current().pid() % 128, Ports.free(1)[0] % 256);
         return IntStream.rangeClosed(1, size).mapToObj(number -> block + number).toList();
     }
 
     private Node node(
-            Builder plan,
-            String name,
-            String address,
-            boolean server,
-            List<String> seeds,
-            boolean initialVoter)
+            Builder plan, String name, String address, boolean server, List<String> seeds, boolean initialVoter)
             throws IOException {
         AgentProcess.Builder setup = setup(name, address, server).token(plan.token);
         if (initialVoter) {
@@ -226,8 +209,7 @@ public final class Cluster implements AutoCloseable {
         if (clock != null) {
             clock.environment().forEach(setup::environment);
         }
-        CrashableDisk disk =
-                plan.diskMebibytes > 0 ? CrashableDisk.ofMebibytes(plan.diskMebibytes) : null;
+        CrashableDisk disk = plan.diskMebibytes > 0 ? CrashableDisk.ofMebibytes(plan.diskMebibytes) : null;
         if (disk != null) {
             setup.dataDir(disk.directory().resolve("data"));
         }
@@ -235,18 +217,17 @@ public final class Cluster implements AutoCloseable {
     }
 
     private static AgentProcess.Builder setup(String name, String address, boolean server) {
-        AgentProcess.Builder setup =
-                AgentProcess.agent()
-                        .with("node_name", name)
-                        .with("bind_addr", address)
-                        .with("server", server)
-                        .without("bootstrap_expect");
+        AgentProcess.Builder setup = AgentProcess.agent()
+                .with("node_name", name)
+                .with("bind_addr", address)
+                .with("server", server)
+                .without("bootstrap_expect");
         return server ? setup.with("autopilot", Map.of("server_stabilization_time", "0s")) : setup;
     }
 
     /**
-     * Creates a node at the given address without starting it. The node's HTTP and DNS ports are
-     * the default ports plus {@code portOffset}.
+     * Creates a node at the given address without starting it. The node's HTTP and DNS ports are the default ports plus
+     * {@code portOffset}.
      */
     private Node createNode(
             AgentProcess.Builder setup,
@@ -262,14 +243,12 @@ public final class Cluster implements AutoCloseable {
         setup.ports(http, dns, 8301, 8300, 8302);
         if (network == null) {
             setup.with("client_addr", address).reachedAt(address, http);
-            return new Node(
-                    name, address, server, dns, setup.prepare(), List.of(), null, disk, clock);
+            return new Node(name, address, server, dns, setup.prepare(), List.of(), null, disk, clock);
         }
         var sockets = new NamespaceSockets(network.namespaceFile(address), http);
         List<String> commandPrefix = network.commandPrefix(address);
         setup.commandPrefix(commandPrefix).reachedAt("127.0.0.1", sockets.proxyPort());
-        return new Node(
-                name, address, server, dns, setup.prepare(), commandPrefix, sockets, disk, clock);
+        return new Node(name, address, server, dns, setup.prepare(), commandPrefix, sockets, disk, clock);
     }
 
     /** Adds a host without an agent to the network and returns its address. */
@@ -287,12 +266,12 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * Prepares a guest without starting it. A guest is an agent on the cluster's network that is
-     * not one of the cluster's {@link #nodes}, for example a server of a second cluster. A guest
-     * does not inherit the configuration from the {@link Builder}.
+     * Prepares a guest without starting it. A guest is an agent on the cluster's network that is not one of the
+     * cluster's {@link #nodes}, for example a server of a second cluster. A guest does not inherit the configuration
+     * from the {@link Builder}.
      *
-     * <p>A guest may take over the address of a stopped node. It uses different HTTP and DNS ports,
-     * so it does not receive HTTP or DNS requests that were meant for that node.
+     * <p>A guest may take over the address of a stopped node. It uses different HTTP and DNS ports, so it does not
+     * receive HTTP or DNS requests that were meant for that node.
      *
      * @param address an address from {@link #addHost}, or that of a stopped agent
      * @param config configuration keys; the guest is a client agent unless {@code server} is true
@@ -346,9 +325,8 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * Returns the current leader if a majority of the servers agree on it, and otherwise an empty
-     * result. Servers from {@link Builder#later} count toward the cluster size only while they are
-     * running.
+     * Returns the current leader if a majority of the servers agree on it, and otherwise an empty result. Servers from
+     * {@link Builder#later} count toward the cluster size only while they are running.
      */
     public Optional<Node> leader() {
         var votes = new LinkedHashMap<String, Integer>();
@@ -384,10 +362,7 @@ public final class Cluster implements AutoCloseable {
         }
     }
 
-    /**
-     * Blocks until a majority of the servers agree on a leader, and returns that leader. See {@link
-     * #leader}.
-     */
+    /** Blocks until a majority of the servers agree on a leader, and returns that leader. See {@link #leader}. */
     public Node awaitLeader() {
         return Awaitility.await()
                 .pollDelay(Duration.ZERO)
@@ -398,30 +373,23 @@ public final class Cluster implements AutoCloseable {
 
     /** Blocks until every running node reports exactly this number of alive members. */
     public void awaitMembers(int alive) {
-        Awaitility.await()
-                .pollDelay(Duration.ZERO)
-                .atMost(READY_TIMEOUT)
-                .until(() -> allReportAliveMembers(alive));
+        Awaitility.await().pollDelay(Duration.ZERO).atMost(READY_TIMEOUT).until(() -> allReportAliveMembers(alive));
     }
 
-    /**
-     * Returns whether every running node reports as many alive members as the cluster has nodes.
-     */
+    /** Returns whether every running node reports as many alive members as the cluster has nodes. */
     public boolean allKnowAll() {
         return allReportAliveMembers(nodes.size());
     }
 
     private boolean allReportAliveMembers(int alive) {
-        return nodes.stream()
-                .filter(node -> node.agent().isAlive())
-                .allMatch(node -> membersSeenBy(node) == alive);
+        return nodes.stream().filter(node -> node.agent().isAlive()).allMatch(node -> membersSeenBy(node) == alive);
     }
 
     private static int membersSeenBy(Node node) {
         try {
             int alive = 0;
-            for (JsonNode member :
-                    JSON.readTree(node.client().get("/v1/agent/members", REQUEST_TIMEOUT).body())) {
+            for (JsonNode member : JSON.readTree(
+                    node.client().get("/v1/agent/members", REQUEST_TIMEOUT).body())) {
                 alive += member.path("Status").asInt() == 1 ? 1 : 0;
             }
             return alive;
@@ -459,16 +427,16 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * Partitions these nodes from all other agents, in both directions. The other agents include
-     * those that were created by {@link #prepareGuest}.
+     * Partitions these nodes from all other agents, in both directions. The other agents include those that were
+     * created by {@link #prepareGuest}.
      */
     public void isolate(Node... side) {
         isolate(List.of(side));
     }
 
     /**
-     * Partitions these nodes from all other agents, in both directions. The other agents include
-     * those that were created by {@link #prepareGuest}.
+     * Partitions these nodes from all other agents, in both directions. The other agents include those that were
+     * created by {@link #prepareGuest}.
      */
     public void isolate(Collection<Node> side) {
         Network net = network();
@@ -491,8 +459,8 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * Drops packets from the {@code sources} to port 8300 of the {@code targets}, as a firewall
-     * would. Connections in the opposite direction are not affected.
+     * Drops packets from the {@code sources} to port 8300 of the {@code targets}, as a firewall would. Connections in
+     * the opposite direction are not affected.
      */
     public void closePort(Collection<Node> targets, Collection<Node> sources) {
         Network net = network();
@@ -516,8 +484,7 @@ public final class Cluster implements AutoCloseable {
 
     private Network network() {
         if (network == null) {
-            throw Prerequisites.unmet(
-                    "cannot inject network faults: the nodes run on loopback addresses");
+            throw Prerequisites.unmet("cannot inject network faults: the nodes run on loopback addresses");
         }
         return network;
     }
@@ -539,8 +506,8 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * Simulates a simultaneous power loss on these nodes. Their processes are killed and their
-     * disks lose all data that was not fsynced. Requires {@link Builder#disks}.
+     * Simulates a simultaneous power loss on these nodes. Their processes are killed and their disks lose all data that
+     * was not fsynced. Requires {@link Builder#disks}.
      */
     public void cutPower(Collection<Node> victims) {
         victims.forEach(Node::pause);

@@ -11,21 +11,16 @@ import registry.common.harness.CleanupReaper;
 import registry.testsupport.Prerequisites;
 
 /**
- * An ext4 file system in an image file, for simulating power loss. Data that was written but not
- * fsynced normally exists only in the page cache, not in the image. A copy of the image therefore
- * contains what a host would find after a power loss, provided that the writers are stopped during
- * the copy. Killing a process does not simulate power loss, because the page cache survives.
- * Requires root and loop devices.
+ * An ext4 file system in an image file, for simulating power loss. Data that was written but not fsynced normally
+ * exists only in the page cache, not in the image. A copy of the image therefore contains what a host would find after
+ * a power loss, provided that the writers are stopped during the copy. Killing a process does not simulate power loss,
+ * because the page cache survives. Requires root and loop devices.
  */
 public final class CrashableDisk implements AutoCloseable {
-    /**
-     * Mount options with a long journal commit interval, so that periodic commits do not hide a
-     * missing fsync.
-     */
+    /** Mount options with a long journal commit interval, so that periodic commits do not hide a missing fsync. */
     private static final String MOUNT_OPTIONS = "loop,noatime,commit=300";
 
-    private static final String UNMOUNT =
-            """
+    private static final String UNMOUNT = """
             for try in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20; do
                 umount "$1" 2>/dev/null && exit
                 sleep 0.1
@@ -34,14 +29,12 @@ public final class CrashableDisk implements AutoCloseable {
             """;
 
     /**
-     * A script that keeps the file system at $1 frozen until standard input is closed. Killing this
-     * JVM also closes standard input, which thaws the file system. The script changes into the
-     * mount point and refers to it as {@code .}, because that reference stays valid after the
-     * {@link CleanupReaper} has detached the mount. The {@code mountpoint} check keeps the script
-     * from freezing the host's own file system if the disk is not mounted.
+     * A script that keeps the file system at $1 frozen until standard input is closed. Killing this JVM also closes
+     * standard input, which thaws the file system. The script changes into the mount point and refers to it as
+     * {@code .}, because that reference stays valid after the {@link CleanupReaper} has detached the mount. The
+     * {@code mountpoint} check keeps the script from freezing the host's own file system if the disk is not mounted.
      */
-    private static final String FREEZE =
-            """
+    private static final String FREEZE = """
             trap '' INT TERM HUP PIPE
             PATH=/usr/sbin:/sbin:/usr/bin:/bin
             cd "$1" && mountpoint . >/dev/null && fsfreeze -f . || exit
@@ -63,10 +56,7 @@ public final class CrashableDisk implements AutoCloseable {
         mountPoint = base.resolve("disk");
     }
 
-    /**
-     * Creates and mounts an empty disk. Throws {@link Prerequisites#unmet} if that fails, for
-     * example without root.
-     */
+    /** Creates and mounts an empty disk. Throws {@link Prerequisites#unmet} if that fails, for example without root. */
     public static CrashableDisk ofMebibytes(int size) throws IOException {
         var disk = new CrashableDisk(Files.createTempDirectory("registry-power"));
         CleanupReaper.deleteOnExit(disk.base);
@@ -89,8 +79,8 @@ public final class CrashableDisk implements AutoCloseable {
     }
 
     /**
-     * Simulates a power loss: pauses the agents with SIGSTOP, captures the disk image, kills the
-     * agents, and mounts the captured image at {@link #directory}.
+     * Simulates a power loss: pauses the agents with SIGSTOP, captures the disk image, kills the agents, and mounts the
+     * captured image at {@link #directory}.
      */
     public void cutPower(AgentProcess... agents) throws IOException {
         for (AgentProcess agent : agents) {
@@ -100,8 +90,8 @@ public final class CrashableDisk implements AutoCloseable {
     }
 
     /**
-     * Simulates a power loss. {@code closeFiles} runs after the image is captured and must close
-     * all open files on the disk.
+     * Simulates a power loss. {@code closeFiles} runs after the image is captured and must close all open files on the
+     * disk.
      */
     void cutPowerWith(Runnable closeFiles) throws IOException {
         captureImage();
@@ -126,10 +116,9 @@ public final class CrashableDisk implements AutoCloseable {
         if (freezer != null) {
             return;
         }
-        Process process =
-                new ProcessBuilder("setsid", "sh", "-c", FREEZE, "freeze", mountPoint.toString())
-                        .redirectErrorStream(true)
-                        .start();
+        Process process = new ProcessBuilder("setsid", "sh", "-c", FREEZE, "freeze", mountPoint.toString())
+                .redirectErrorStream(true)
+                .start();
         String output = process.inputReader().readLine();
         if (!"frozen".equals(output)) {
             process.getOutputStream().close();
@@ -173,7 +162,8 @@ public final class CrashableDisk implements AutoCloseable {
     @Override
     public void close() throws IOException {
         thaw();
-        if (Launcher.run(List.of("mountpoint", "-q", mountPoint.toString()), Map.of(), "").exit()
+        if (Launcher.run(List.of("mountpoint", "-q", mountPoint.toString()), Map.of(), "")
+                        .exit()
                 == 0) {
             unmount();
         }

@@ -16,8 +16,8 @@ import registry.common.harness.CleanupReaper;
 import registry.testsupport.Prerequisites;
 
 /**
- * A pair of TAP devices that adds latency: a frame written to one device is delivered to the other
- * after a delay. A helper process forwards the frames, because {@code netem} is often unavailable.
+ * A pair of TAP devices that adds latency: a frame written to one device is delivered to the other after a delay. A
+ * helper process forwards the frames, because {@code netem} is often unavailable.
  */
 final class DelayLine implements AutoCloseable {
     private final Process process;
@@ -34,32 +34,22 @@ final class DelayLine implements AutoCloseable {
      * @param namespace the path of the network namespace in which to create the devices, such as
      *     {@code /run/netns/NAME}
      */
-    static DelayLine open(Path namespace, String firstDevice, String secondDevice)
-            throws IOException {
+    static DelayLine open(Path namespace, String firstDevice, String secondDevice) throws IOException {
         Prerequisites.requirePrograms("python3");
         String script;
         try (InputStream in = DelayLine.class.getResourceAsStream("delay.py")) {
             script = new String(Objects.requireNonNull(in).readAllBytes(), UTF_8);
         }
-        Process process =
-                new ProcessBuilder(
-                                List.of(
-                                        "nsenter",
-                                        "--net=" + namespace,
-                                        "python3",
-                                        "-c",
-                                        script,
-                                        firstDevice,
-                                        secondDevice))
-                        .redirectError(Redirect.INHERIT)
-                        .start();
+        Process process = new ProcessBuilder(
+                        List.of("nsenter", "--net=" + namespace, "python3", "-c", script, firstDevice, secondDevice))
+                .redirectError(Redirect.INHERIT)
+                .start();
         CleanupReaper.killOnExit(process);
         var line = new DelayLine(process);
         var output = new BufferedReader(new InputStreamReader(process.getInputStream(), UTF_8));
         if (!"ready".equals(output.readLine())) {
             line.close();
-            throw new IOException(
-                    "failed to create TAP devices: python3 and /dev/net/tun are required");
+            throw new IOException("failed to create TAP devices: python3 and /dev/net/tun are required");
         }
         return line;
     }

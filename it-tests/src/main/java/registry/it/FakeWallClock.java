@@ -19,9 +19,9 @@ import registry.common.harness.CleanupReaper;
 import registry.testsupport.Prerequisites;
 
 /**
- * An adjustable wall clock for a child process. A test can move the clock forward or backward while
- * the process runs. Monotonic clocks are not affected. This class needs a C compiler to build its
- * {@code LD_PRELOAD} library from {@code clock.c}.
+ * An adjustable wall clock for a child process. A test can move the clock forward or backward while the process runs.
+ * Monotonic clocks are not affected. This class needs a C compiler to build its {@code LD_PRELOAD} library from
+ * {@code clock.c}.
  */
 final class FakeWallClock implements AutoCloseable {
     private static @Nullable Path compiledLibrary;
@@ -37,8 +37,8 @@ final class FakeWallClock implements AutoCloseable {
     /**
      * Returns a clock with an offset of zero.
      *
-     * @throws IllegalStateException if the {@code LD_PRELOAD} library cannot be compiled or does
-     *     not change the time that a process sees
+     * @throws IllegalStateException if the {@code LD_PRELOAD} library cannot be compiled or does not change the time
+     *     that a process sees
      */
     static FakeWallClock open() throws IOException {
         var clock = new FakeWallClock(library(), Files.createTempFile("registry-clock", ".ahead"));
@@ -76,13 +76,9 @@ final class FakeWallClock implements AutoCloseable {
         Path compiled = directory.resolve("clock.so");
         String command = "cc -shared -fPIC -O2 -o \"$1\" \"$0\" -ldl";
         Launcher.Result result =
-                Launcher.run(
-                        List.of("sh", "-c", command, source.toString(), compiled.toString()),
-                        Map.of(),
-                        "");
+                Launcher.run(List.of("sh", "-c", command, source.toString(), compiled.toString()), Map.of(), "");
         if (result.exit() != 0) {
-            throw new IllegalStateException(
-                    "failed to compile clock.c; install gcc and libc6-dev: " + result.all());
+            throw new IllegalStateException("failed to compile clock.c; install gcc and libc6-dev: " + result.all());
         }
         return compiled;
     }
@@ -93,15 +89,14 @@ final class FakeWallClock implements AutoCloseable {
     }
 
     /**
-     * Sets the offset from the real time, truncated to seconds. A negative offset puts the clock
-     * behind the real time. The change takes effect immediately.
+     * Sets the offset from the real time, truncated to seconds. A negative offset puts the clock behind the real time.
+     * The change takes effect immediately.
      */
     void setOffset(Duration offset) {
-        ByteBuffer seconds =
-                ByteBuffer.allocate(Long.BYTES)
-                        .order(ByteOrder.nativeOrder())
-                        .putLong(offset.toSeconds())
-                        .flip();
+        ByteBuffer seconds = ByteBuffer.allocate(Long.BYTES)
+                .order(ByteOrder.nativeOrder())
+                .putLong(offset.toSeconds())
+                .flip();
         try (var file = FileChannel.open(offsetFile, StandardOpenOption.WRITE)) {
             file.write(seconds, 0);
         } catch (IOException e) {

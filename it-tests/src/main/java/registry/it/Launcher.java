@@ -13,8 +13,8 @@ import registry.common.harness.CleanupReaper;
 import registry.testsupport.Prerequisites;
 
 /**
- * Utilities for running the commands of the unpacked distribution. The system property {@code
- * registry.home} gives its location, which defaults to the build's {@code target/registry}.
+ * Utilities for running the commands of the unpacked distribution. The system property {@code registry.home} gives its
+ * location, which defaults to the build's {@code target/registry}.
  */
 public final class Launcher {
     private Launcher() {}
@@ -32,10 +32,9 @@ public final class Launcher {
      * @throws IllegalStateException if the distribution has not been built
      */
     public static Path home() {
-        Path home =
-                Path.of(System.getProperty("registry.home", "../target/registry"))
-                        .toAbsolutePath()
-                        .normalize();
+        Path home = Path.of(System.getProperty("registry.home", "../target/registry"))
+                .toAbsolutePath()
+                .normalize();
         if (!Files.isExecutable(home.resolve("bin/registry"))) {
             throw new IllegalStateException(
                     "no distribution in " + home + ": run `make build`, or set -Dregistry.home");
@@ -66,21 +65,14 @@ public final class Launcher {
     }
 
     /**
-     * Starts {@code registry-haproxy}, which starts HAProxy. The returned process is killed when
-     * this JVM exits.
+     * Starts {@code registry-haproxy}, which starts HAProxy. The returned process is killed when this JVM exits.
      *
      * @param log the file that receives the output of both processes
      */
     public static Process startRegistryHaproxy(Path configFile, Path log) throws IOException {
-        var builder =
-                new ProcessBuilder(
-                                registryHaproxy().toString(),
-                                "run",
-                                "-exec",
-                                "-config",
-                                configFile.toString())
-                        .redirectErrorStream(true)
-                        .redirectOutput(log.toFile());
+        var builder = new ProcessBuilder(registryHaproxy().toString(), "run", "-exec", "-config", configFile.toString())
+                .redirectErrorStream(true)
+                .redirectOutput(log.toFile());
         removeConsulVariables(builder);
         Process process = builder.start();
         CleanupReaper.killOnExit(process);
@@ -88,8 +80,8 @@ public final class Launcher {
     }
 
     /**
-     * Runs {@code registry ARGS} against the agent at {@code http} ({@code host:port}) and waits
-     * for the command to exit.
+     * Runs {@code registry ARGS} against the agent at {@code http} ({@code host:port}) and waits for the command to
+     * exit.
      *
      * @throws AssertionError if the command does not exit within three minutes
      */
@@ -101,8 +93,7 @@ public final class Launcher {
     }
 
     /**
-     * Runs a command and waits for it to exit. {@code CONSUL_*} and {@code REGISTRY_*} variables
-     * are not inherited.
+     * Runs a command and waits for it to exit. {@code CONSUL_*} and {@code REGISTRY_*} variables are not inherited.
      *
      * @param environment variables to add to the inherited environment
      * @param stdin the text to write to standard input before closing it
@@ -114,9 +105,7 @@ public final class Launcher {
             Path err = Files.createTempFile("registry-it", ".err");
             try {
                 var builder =
-                        new ProcessBuilder(command)
-                                .redirectOutput(out.toFile())
-                                .redirectError(err.toFile());
+                        new ProcessBuilder(command).redirectOutput(out.toFile()).redirectError(err.toFile());
                 removeConsulVariables(builder);
                 builder.environment().putAll(environment);
                 Process process = builder.start();
@@ -128,11 +117,7 @@ public final class Launcher {
                 }
                 if (!process.waitFor(3, TimeUnit.MINUTES)) {
                     process.destroyForcibly();
-                    throw new AssertionError(
-                            command
-                                    + " did not exit within three minutes\n"
-                                    + read(out)
-                                    + read(err));
+                    throw new AssertionError(command + " did not exit within three minutes\n" + read(out) + read(err));
                 }
                 return new Result(process.exitValue(), read(out), read(err));
             } finally {
@@ -143,8 +128,7 @@ public final class Launcher {
             throw new IllegalStateException("failed to run " + command, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new IllegalStateException(
-                    "interrupted while waiting for " + command + " to exit", e);
+            throw new IllegalStateException("interrupted while waiting for " + command + " to exit", e);
         }
     }
 
@@ -156,33 +140,28 @@ public final class Launcher {
     static int awaitExit(Process process, Duration timeout) throws InterruptedException {
         if (!process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
             throw new AssertionError(
-                    "process "
-                            + process.pid()
-                            + " is still running after "
-                            + timeout.toMillis()
-                            + " ms");
+                    "process " + process.pid() + " is still running after " + timeout.toMillis() + " ms");
         }
         return process.exitValue();
     }
 
     /**
-     * Removes all {@code CONSUL_*} and {@code REGISTRY_*} variables, which could point the process
-     * or its children at a different agent. Also removes {@code SHELL}, so that the commands of
-     * {@code lock} and {@code watch} do not depend on the developer's shell.
+     * Removes all {@code CONSUL_*} and {@code REGISTRY_*} variables, which could point the process or its children at a
+     * different agent. Also removes {@code SHELL}, so that the commands of {@code lock} and {@code watch} do not depend
+     * on the developer's shell.
      */
     public static void removeConsulVariables(ProcessBuilder builder) {
         builder.environment().keySet().removeIf(name -> name.matches("(CONSUL|REGISTRY)_.*|SHELL"));
     }
 
     /**
-     * Passes the JVM options in the system property {@code registry.javaOptions} to the agents that
-     * the process starts. Options that the test has already set take precedence.
+     * Passes the JVM options in the system property {@code registry.javaOptions} to the agents that the process starts.
+     * Options that the test has already set take precedence.
      */
     public static void addJavaOptions(ProcessBuilder builder) {
         String options = System.getProperty("registry.javaOptions");
         if (options != null) {
-            builder.environment()
-                    .merge("REGISTRY_JAVA_OPTS", options, (own, shared) -> shared + " " + own);
+            builder.environment().merge("REGISTRY_JAVA_OPTS", options, (own, shared) -> shared + " " + own);
         }
     }
 

@@ -21,9 +21,9 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 /**
- * A factory for sockets inside a network namespace, and a TCP proxy to one port in that namespace.
- * A socket permanently belongs to the namespace of the thread that created it. A dedicated thread
- * therefore enters the namespace and creates the sockets, which any thread can then use.
+ * A factory for sockets inside a network namespace, and a TCP proxy to one port in that namespace. A socket permanently
+ * belongs to the namespace of the thread that created it. A dedicated thread therefore enters the namespace and creates
+ * the sockets, which any thread can then use.
  *
  * <p>Requires root. The JVM should run with {@code --enable-native-access=ALL-UNNAMED}.
  */
@@ -31,18 +31,16 @@ final class NamespaceSockets implements AutoCloseable {
     private static final int CLONE_NEWNET = 0x40000000;
     private static final int BUFFER_BYTES = 65_536;
 
-    private final ExecutorService namespaceExecutor =
-            Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name("netns").factory());
+    private final ExecutorService namespaceExecutor = Executors.newSingleThreadExecutor(
+            Thread.ofPlatform().daemon().name("netns").factory());
     private final ServerSocketChannel proxyListener;
     private final int port;
 
     /**
-     * Enters the namespace and starts the proxy. The proxy listens on a free port of 127.0.0.1
-     * outside the namespace.
+     * Enters the namespace and starts the proxy. The proxy listens on a free port of 127.0.0.1 outside the namespace.
      *
      * @param namespace the path of the network namespace, such as {@code /run/netns/NAME}
-     * @param port the destination port. The proxy forwards connections to this port of 127.0.0.1
-     *     inside the namespace.
+     * @param port the destination port. The proxy forwards connections to this port of 127.0.0.1 inside the namespace.
      */
     NamespaceSockets(Path namespace, int port) throws IOException {
         this.port = port;
@@ -51,8 +49,7 @@ final class NamespaceSockets implements AutoCloseable {
             return true;
         });
         proxyListener = ServerSocketChannel.open(StandardProtocolFamily.INET);
-        proxyListener.bind(
-                new InetSocketAddress(InetAddress.getLoopbackAddress(), Ports.free(1)[0]));
+        proxyListener.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), Ports.free(1)[0]));
         Thread.ofVirtual().name("netns-accept").start(this::accept);
     }
 
@@ -92,20 +89,14 @@ final class NamespaceSockets implements AutoCloseable {
     private static void enter(Path namespace) throws IOException {
         var linker = Linker.nativeLinker();
         var lookup = linker.defaultLookup();
-        var open =
-                linker.downcallHandle(
-                        lookup.find("open").orElseThrow(),
-                        FunctionDescriptor.of(
-                                ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.JAVA_INT),
-                        Linker.Option.firstVariadicArg(2));
-        var twoIntArguments =
-                FunctionDescriptor.of(
-                        ValueLayout.JAVA_INT, ValueLayout.JAVA_INT, ValueLayout.JAVA_INT);
+        var open = linker.downcallHandle(
+                lookup.find("open").orElseThrow(),
+                FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.JAVA_INT),
+                Linker.Option.firstVariadicArg(2));
+        var twoIntArguments = FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.JAVA_INT, ValueLayout.JAVA_INT);
         var setns = linker.downcallHandle(lookup.find("setns").orElseThrow(), twoIntArguments);
-        var close =
-                linker.downcallHandle(
-                        lookup.find("close").orElseThrow(),
-                        FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.JAVA_INT));
+        var close = linker.downcallHandle(
+                lookup.find("close").orElseThrow(), FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.JAVA_INT));
         try (var arena = Arena.ofConfined()) {
             int file = (int) open.invokeExact(arena.allocateFrom(namespace.toString()), 0);
             if (file < 0) {
@@ -135,19 +126,17 @@ final class NamespaceSockets implements AutoCloseable {
     }
 
     /**
-     * Proxies one connection. The socket is created on the namespace thread but connected on the
-     * calling thread, because connecting blocks if a paused agent has a full listen backlog.
+     * Proxies one connection. The socket is created on the namespace thread but connected on the calling thread,
+     * because connecting blocks if a paused agent has a full listen backlog.
      */
     private void relay(SocketChannel caller) {
         try (caller;
-                SocketChannel agent =
-                        callInNamespace(() -> SocketChannel.open(StandardProtocolFamily.INET))) {
+                SocketChannel agent = callInNamespace(() -> SocketChannel.open(StandardProtocolFamily.INET))) {
             try {
                 caller.setOption(StandardSocketOptions.TCP_NODELAY, true);
                 agent.setOption(StandardSocketOptions.TCP_NODELAY, true);
                 agent.connect(new InetSocketAddress("127.0.0.1", port));
-                Thread responsePump =
-                        Thread.ofVirtual().name("netns-response").start(() -> pump(agent, caller));
+                Thread responsePump = Thread.ofVirtual().name("netns-response").start(() -> pump(agent, caller));
                 pump(caller, agent);
                 responsePump.join();
             } catch (IOException e) {

@@ -12,12 +12,11 @@ import java.util.concurrent.atomic.AtomicInteger;
 import registry.common.harness.CleanupReaper;
 
 /**
- * A virtual network with one namespace per node. The namespaces are connected by a bridge and
- * isolated from the host's network. This class can drop packets between any two nodes in either
- * direction, and add latency to a node.
+ * A virtual network with one namespace per node. The namespaces are connected by a bridge and isolated from the host's
+ * network. This class can drop packets between any two nodes in either direction, and add latency to a node.
  *
- * <p>Namespaces are left behind if both the JVM and its {@link CleanupReaper} are killed. Their
- * names contain the JVM's PID and start time, so that a later run can identify and delete them.
+ * <p>Namespaces are left behind if both the JVM and its {@link CleanupReaper} are killed. Their names contain the JVM's
+ * PID and start time, so that a later run can identify and delete them.
  */
 final class Network implements AutoCloseable {
     private static final String NAME = "registry-it";
@@ -26,11 +25,10 @@ final class Network implements AutoCloseable {
     private static final AtomicInteger COUNT = new AtomicInteger();
 
     /**
-     * A one-line shell function that deletes every namespace whose name starts with $1, after
-     * killing the processes in that namespace.
+     * A one-line shell function that deletes every namespace whose name starts with $1, after killing the processes in
+     * that namespace.
      */
-    private static final String SWEEP =
-            """
+    private static final String SWEEP = """
             sweep() { \
                 for ns in $(ip netns list | cut -d' ' -f1 | grep "^$1"); do \
                     ip netns pids $ns | xargs -r kill -9 2>/dev/null; \
@@ -41,12 +39,10 @@ final class Network implements AutoCloseable {
             """;
 
     /**
-     * A script that deletes the namespaces left behind by earlier runs. A namespace is stale if the
-     * PID and start time in its name match no running process.
+     * A script that deletes the namespaces left behind by earlier runs. A namespace is stale if the PID and start time
+     * in its name match no running process.
      */
-    private static final String SWEEP_STALE =
-            SWEEP
-                    + """
+    private static final String SWEEP_STALE = SWEEP + """
                     for ns in $(ip netns list | cut -d' ' -f1 | grep "^registry-it-"); do
                         rest=${ns#registry-it-}
                         pid=${rest%%-*}
@@ -56,8 +52,7 @@ final class Network implements AutoCloseable {
                     done
                     """;
 
-    private static final String ADD_HOST =
-            """
+    private static final String ADD_HOST = """
             ip netns add NODE
             ip -n NODE link set lo up
             ip -n HUB link add pNUMBER type veth peer name eth0 netns NODE
@@ -67,8 +62,7 @@ final class Network implements AutoCloseable {
             """;
 
     /** A script that reconnects a node to the bridge through a {@link DelayLine}. */
-    private static final String ADD_DELAY =
-            """
+    private static final String ADD_DELAY = """
             set -e
             ip -n HUB link add dNUMBER type bridge
             ip -n HUB link set dNUMBER up
@@ -77,8 +71,7 @@ final class Network implements AutoCloseable {
             ip -n HUB link set pNUMBER master dNUMBER
             """;
 
-    private static final String REMOVE_DELAY =
-            """
+    private static final String REMOVE_DELAY = """
             ip -n HUB link set pNUMBER master br0
             ip -n HUB link del dNUMBER
             """;
@@ -99,15 +92,12 @@ final class Network implements AutoCloseable {
     /**
      * Creates a network with {@code size} hosts.
      *
-     * @throws IOException if network namespaces cannot be created, for example without root, or if
-     *     {@code nft} is missing
+     * @throws IOException if network namespaces cannot be created, for example without root, or if {@code nft} is
+     *     missing
      */
     Network(int size) throws IOException {
         long pid = ProcessHandle.current().pid();
-        name =
-                "%s-%d-%s-%d-"
-                        .formatted(
-                                NAME, pid, CleanupReaper.startTime(pid), COUNT.incrementAndGet());
+        name = "%s-%d-%s-%d-".formatted(NAME, pid, CleanupReaper.startTime(pid), COUNT.incrementAndGet());
         CleanupReaper.runOnExit(SWEEP.strip() + "; sweep " + name);
         var script = new StringBuilder(SWEEP_STALE + "set -e\nnft --version >/dev/null\n");
         script.append("ip netns add HUB\nip -n HUB link add br0 type bridge\n");
@@ -160,41 +150,34 @@ final class Network implements AutoCloseable {
     }
 
     /**
-     * Returns the arguments to put before a command to run it in the network namespace of the given
-     * address. The command runs without an intermediate process, and it sees the same mounts as
-     * this JVM.
+     * Returns the arguments to put before a command to run it in the network namespace of the given address. The
+     * command runs without an intermediate process, and it sees the same mounts as this JVM.
      */
     List<String> commandPrefix(String address) {
         return List.of("nsenter", "--net=" + namespaceFile(address));
     }
 
-    /**
-     * Drops a percentage of the packets from one node to another. Takes effect on {@link #apply}.
-     */
+    /** Drops a percentage of the packets from one node to another. Takes effect on {@link #apply}. */
     synchronized void lose(String from, String to, int percent) {
         lossPercentages.computeIfAbsent(to, receiver -> new TreeMap<>()).put(from, percent);
     }
 
     /**
-     * Drops all UDP packets that the node at {@code address} receives from other hosts. Takes
-     * effect on {@link #apply}.
+     * Drops all UDP packets that the node at {@code address} receives from other hosts. Takes effect on {@link #apply}.
      */
     synchronized void blockUdp(String address) {
         withoutUdp.add(address);
     }
 
     /**
-     * Drops all packets from one node to port 8300 of another, including those of established
-     * connections. Takes effect on {@link #apply}.
+     * Drops all packets from one node to port 8300 of another, including those of established connections. Takes effect
+     * on {@link #apply}.
      */
     synchronized void blockRpcPort(String from, String to) {
         blockedRpcSenders.computeIfAbsent(to, receiver -> new ArrayList<>()).add(from);
     }
 
-    /**
-     * Adds latency to every frame that the given node exchanges with other hosts. Takes effect
-     * immediately.
-     */
+    /** Adds latency to every frame that the given node exchanges with other hosts. Takes effect immediately. */
     synchronized void delay(String node, Duration latency) {
         String number = number(node);
         try {
@@ -230,9 +213,7 @@ final class Network implements AutoCloseable {
     synchronized void apply() {
         var script = new StringBuilder();
         for (String node : nodes) {
-            script.append("nsenter --net=")
-                    .append(namespaceFile(node))
-                    .append(" nft -f - <<E || exit\n");
+            script.append("nsenter --net=").append(namespaceFile(node)).append(" nft -f - <<E || exit\n");
             script.append(rules(node)).append("E\n");
         }
         try {
@@ -243,21 +224,18 @@ final class Network implements AutoCloseable {
     }
 
     /**
-     * Returns an nftables script that atomically replaces the node's rules. Packets are dropped at
-     * the receiver to simulate real packet loss. Dropping them at the sender would report an error
-     * to the sending process.
+     * Returns an nftables script that atomically replaces the node's rules. Packets are dropped at the receiver to
+     * simulate real packet loss. Dropping them at the sender would report an error to the sending process.
      */
     private String rules(String node) {
         var rules = new StringBuilder();
-        lossPercentages
-                .getOrDefault(node, Map.of())
-                .forEach((from, percent) -> {
-                    rules.append("    ip saddr ").append(from);
-                    if (percent < 100) {
-                        rules.append(" numgen random mod 100 < ").append(percent);
-                    }
-                    rules.append(" drop\n");
-                });
+        lossPercentages.getOrDefault(node, Map.of()).forEach((from, percent) -> {
+            rules.append("    ip saddr ").append(from);
+            if (percent < 100) {
+                rules.append(" numgen random mod 100 < ").append(percent);
+            }
+            rules.append(" drop\n");
+        });
         for (String from : blockedRpcSenders.getOrDefault(node, List.of())) {
             rules.append("    ip saddr ").append(from).append(" tcp dport 8300 drop\n");
         }
@@ -272,15 +250,13 @@ final class Network implements AutoCloseable {
             type filter hook input priority 0
         RULES  }
         }
-        """
-                .replace("RULES", rules);
+        """.replace("RULES", rules);
     }
 
     private static void sh(String script, String... args) throws IOException {
         var command = new ArrayList<>(List.of("sh", "-c", script, "network"));
         command.addAll(List.of(args));
-        Launcher.Result result =
-                Launcher.run(command, Map.of("PATH", "/usr/sbin:/sbin:/usr/bin:/bin"), "");
+        Launcher.Result result = Launcher.run(command, Map.of("PATH", "/usr/sbin:/sbin:/usr/bin:/bin"), "");
         if (result.exit() != 0) {
             throw new IOException(
                     "failed to configure network namespaces: " + result.all().strip());

@@ -64,9 +64,7 @@ public final class Node implements AgentApi {
         return server;
     }
 
-    /**
-     * Returns a client for the agent's HTTP API. Injected network faults do not affect this client.
-     */
+    /** Returns a client for the agent's HTTP API. Injected network faults do not affect this client. */
     @Override
     public RegistryClient client() {
         return agent.client();
@@ -82,8 +80,8 @@ public final class Node implements AgentApi {
     }
 
     /**
-     * Returns whether the agent responds successfully to {@code GET /v1/agent/self}. This does not
-     * require the cluster to have a leader.
+     * Returns whether the agent responds successfully to {@code GET /v1/agent/self}. This does not require the cluster
+     * to have a leader.
      */
     public boolean isResponding() throws InterruptedException {
         try {
@@ -125,8 +123,7 @@ public final class Node implements AgentApi {
      */
     public void wipe() {
         if (agent.isAlive()) {
-            throw new IllegalStateException(
-                    name + " is still running; stop it before deleting its data");
+            throw new IllegalStateException(name + " is still running; stop it before deleting its data");
         }
         Path data = agent.dataDir();
         if (!Files.exists(data)) {
@@ -148,16 +145,13 @@ public final class Node implements AgentApi {
     }
 
     /**
-     * Opens a TCP listener in the node's network namespace, so that health checks and other nodes
-     * can reach a service that runs in this JVM.
+     * Opens a TCP listener in the node's network namespace, so that health checks and other nodes can reach a service
+     * that runs in this JVM.
      */
     public ServerSocketChannel listen(int port) {
         try {
-            InetSocketAddress bindAddress =
-                    new InetSocketAddress(sockets == null ? address : "0.0.0.0", port);
-            return sockets == null
-                    ? ServerSocketChannel.open().bind(bindAddress)
-                    : sockets.listen(bindAddress);
+            InetSocketAddress bindAddress = new InetSocketAddress(sockets == null ? address : "0.0.0.0", port);
+            return sockets == null ? ServerSocketChannel.open().bind(bindAddress) : sockets.listen(bindAddress);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -168,21 +162,16 @@ public final class Node implements AgentApi {
         return (sockets == null ? SocketChannel.open() : sockets.openSocketChannel()).socket();
     }
 
-    /**
-     * Opens a UDP socket that is connected to the agent's DNS port. The caller must close the
-     * socket.
-     */
+    /** Opens a UDP socket that is connected to the agent's DNS port. The caller must close the socket. */
     public DatagramSocket openDnsSocket() throws IOException {
-        DatagramChannel channel =
-                sockets == null ? DatagramChannel.open() : sockets.openDatagramChannel();
-        return channel.connect(
-                        new InetSocketAddress(sockets == null ? address : "127.0.0.1", dnsPort))
+        DatagramChannel channel = sockets == null ? DatagramChannel.open() : sockets.openDatagramChannel();
+        return channel.connect(new InetSocketAddress(sockets == null ? address : "127.0.0.1", dnsPort))
                 .socket();
     }
 
     /**
-     * Returns a prefix that runs a command in the node's network namespace. It is empty if the node
-     * runs on a loopback address.
+     * Returns a prefix that runs a command in the node's network namespace. It is empty if the node runs on a loopback
+     * address.
      */
     public List<String> commandPrefix() {
         return commandPrefix;
@@ -210,9 +199,8 @@ public final class Node implements AgentApi {
     }
 
     /**
-     * Blocks every write to the node's disk until {@link #resumeDisk} is called, the cluster is
-     * closed, or this JVM exits. The cluster must have been built with {@link
-     * Cluster.Builder#disks}.
+     * Blocks every write to the node's disk until {@link #resumeDisk} is called, the cluster is closed, or this JVM
+     * exits. The cluster must have been built with {@link Cluster.Builder#disks}.
      *
      * <p>A process that is blocked in a write cannot exit, so resume the disk before {@link #kill}.
      */
@@ -236,13 +224,13 @@ public final class Node implements AgentApi {
     }
 
     /**
-     * Replaces this node's data directory with a copy of the data directory of {@code source}. This
-     * node must be stopped, and {@code source} must not write during the copy.
+     * Replaces this node's data directory with a copy of the data directory of {@code source}. This node must be
+     * stopped, and {@code source} must not write during the copy.
      */
     public void copyDataFrom(Node source) {
         wipe();
-        List<String> command =
-                List.of("cp", "-a", source.agent.dataDir().toString(), agent.dataDir().toString());
+        List<String> command = List.of(
+                "cp", "-a", source.agent.dataDir().toString(), agent.dataDir().toString());
         Launcher.Result result = Launcher.run(command, Map.of(), "");
         if (result.exit() != 0) {
             throw new IllegalStateException(command + " failed: " + result.all());
@@ -250,8 +238,8 @@ public final class Node implements AgentApi {
     }
 
     /**
-     * Writes a {@code raft/peers.json} that makes this server the only voter at its next start. The
-     * server must be stopped.
+     * Writes a {@code raft/peers.json} that makes this server the only voter at its next start. The server must be
+     * stopped.
      */
     public void writePeersJson() {
         try {
@@ -269,21 +257,18 @@ public final class Node implements AgentApi {
 
     CrashableDisk disk() {
         if (disk == null) {
-            throw new IllegalStateException(
-                    "node has no dedicated disk: build the cluster with disks(mebibytes)");
+            throw new IllegalStateException("node has no dedicated disk: build the cluster with disks(mebibytes)");
         }
         return disk;
     }
 
     /**
-     * Shifts this node's wall clock so that it differs from the real time by {@code offset}. A
-     * negative offset sets the clock back. The change takes effect immediately. Requires {@link
-     * Cluster.Builder#clocks}.
+     * Shifts this node's wall clock so that it differs from the real time by {@code offset}. A negative offset sets the
+     * clock back. The change takes effect immediately. Requires {@link Cluster.Builder#clocks}.
      */
     public void setClock(Duration offset) {
         if (clock == null) {
-            throw new IllegalStateException(
-                    "node has no dedicated clock: build the cluster with clocks()");
+            throw new IllegalStateException("node has no dedicated clock: build the cluster with clocks()");
         }
         clock.setOffset(offset);
     }

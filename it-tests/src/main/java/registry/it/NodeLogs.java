@@ -9,9 +9,8 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 
 /**
- * A JUnit extension that prints the last lines of every node's log when a test fails. The output
- * covers all open clusters and the five most recently closed clusters of the test. Enable it with
- * {@code @ExtendWith(NodeLogs.class)}.
+ * A JUnit extension that prints the last lines of every node's log when a test fails. The output covers all open
+ * clusters and the five most recently closed clusters of the test. Enable it with {@code @ExtendWith(NodeLogs.class)}.
  */
 public final class NodeLogs implements BeforeEachCallback, TestExecutionExceptionHandler {
     private static final int MAX_CLOSED_CLUSTERS = 5;
@@ -27,8 +26,7 @@ public final class NodeLogs implements BeforeEachCallback, TestExecutionExceptio
     }
 
     @Override
-    public void handleTestExecutionException(ExtensionContext test, Throwable failure)
-            throws Throwable {
+    public void handleTestExecutionException(ExtensionContext test, Throwable failure) throws Throwable {
         synchronized (OPEN) {
             System.err.println("node logs of failed test " + test.getDisplayName() + ":");
             CLOSED.forEach(System.err::println);

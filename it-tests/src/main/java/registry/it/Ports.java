@@ -11,10 +11,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * An allocator of free TCP ports on 127.0.0.1. Each port is returned at most once per JVM.
  *
- * <p>The default range is below the kernel's ephemeral range, so an outgoing connection cannot take
- * a port before its listener starts. To avoid collisions between concurrent test JVMs, ports are
- * reserved in blocks. A JVM reserves a block by listening on the block's first port until the JVM
- * exits. This class is thread-safe.
+ * <p>The default range is below the kernel's ephemeral range, so an outgoing connection cannot take a port before its
+ * listener starts. To avoid collisions between concurrent test JVMs, ports are reserved in blocks. A JVM reserves a
+ * block by listening on the block's first port until the JVM exits. This class is thread-safe.
  */
 public final class Ports {
     private static final int FIRST_PORT = 20_000;

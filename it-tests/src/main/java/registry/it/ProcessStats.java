@@ -14,19 +14,13 @@ import java.util.stream.Stream;
 
 /** The CPU time and resident memory of a process, as reported by {@code /proc}. Linux only. */
 public record ProcessStats(Duration cpu, long residentBytes) {
-    /**
-     * Kernel clock ticks per second. The value is 100 on every Linux platform that the JDK
-     * supports.
-     */
+    /** Kernel clock ticks per second. The value is 100 on every Linux platform that the JDK supports. */
     private static final long TICKS_PER_SECOND = 100;
 
     private static final int UTIME = 11;
     private static final int STIME = 12;
 
-    /**
-     * Returns the current statistics of a process, read from {@code /proc/PID/stat} and {@code
-     * /proc/PID/status}.
-     */
+    /** Returns the current statistics of a process, read from {@code /proc/PID/stat} and {@code /proc/PID/status}. */
     public static ProcessStats of(long pid) {
         Path proc = Path.of("/proc", Long.toString(pid));
         try {
@@ -35,8 +29,7 @@ public record ProcessStats(Duration cpu, long residentBytes) {
             // parenthesis.
             String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
             long ticks = Long.parseLong(fields[UTIME]) + Long.parseLong(fields[STIME]);
-            return new ProcessStats(
-                    Duration.ofMillis(ticks * 1000 / TICKS_PER_SECOND), resident(proc));
+            return new ProcessStats(Duration.ofMillis(ticks * 1000 / TICKS_PER_SECOND), resident(proc));
         } catch (IOException e) {
             throw new IllegalStateException("failed to read the statistics of process " + pid, e);
         }
@@ -78,9 +71,7 @@ public record ProcessStats(Duration cpu, long residentBytes) {
         }
     }
 
-    /**
-     * Returns the names of the process's threads. The kernel truncates each name to 15 characters.
-     */
+    /** Returns the names of the process's threads. The kernel truncates each name to 15 characters. */
     static List<String> threadNames(long pid) throws IOException {
         var names = new ArrayList<String>();
         try (Stream<Path> threads = Files.list(Path.of("/proc", Long.toString(pid), "task"))) {

@@ -10,17 +10,15 @@ import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 
 /**
- * An isolated network and mount namespace. All ports are free, and writes to {@code /etc}, {@code
- * /usr/local/bin} and {@code /tmp} are not visible to the host. The network has a loopback
- * interface and one private address. Requires root, because a user namespace cannot change the
- * files that the host's root owns.
+ * An isolated network and mount namespace. All ports are free, and writes to {@code /etc}, {@code /usr/local/bin} and
+ * {@code /tmp} are not visible to the host. The network has a loopback interface and one private address. Requires
+ * root, because a user namespace cannot change the files that the host's root owns.
  */
 public final class Sandbox implements AutoCloseable {
     /** The sandbox's private IP address. */
     public static final String ADDRESS = "10.77.0.10";
 
-    private static final String SETUP =
-            """
+    private static final String SETUP = """
             set -e
             mount -t tmpfs none "$1"
             for dir in /etc /usr/local/bin /tmp; do
@@ -36,8 +34,7 @@ public final class Sandbox implements AutoCloseable {
             : >"$1/ready"
             echo ready
             exec sleep 3600
-            """
-                    .replace("ADDRESS", ADDRESS);
+            """.replace("ADDRESS", ADDRESS);
 
     private final Process holder;
     private final Path directory;
@@ -59,11 +56,10 @@ public final class Sandbox implements AutoCloseable {
         Path outputFile = Files.createTempFile("registry-sandbox", ".log");
         var command = new ArrayList<>(List.of("unshare", "-n", "-m"));
         command.addAll(List.of("sh", "-c", SETUP, "sandbox", directory.toString()));
-        Process holder =
-                new ProcessBuilder(command)
-                        .redirectErrorStream(true)
-                        .redirectOutput(outputFile.toFile())
-                        .start();
+        Process holder = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(outputFile.toFile())
+                .start();
         Awaitility.await()
                 .atMost(3, TimeUnit.MINUTES)
                 .pollDelay(0, TimeUnit.MILLISECONDS)
@@ -92,16 +88,13 @@ public final class Sandbox implements AutoCloseable {
     }
 
     /**
-     * Starts a shell command in the sandbox without waiting for it. Its standard output and
-     * standard error go to {@code output}.
+     * Starts a shell command in the sandbox without waiting for it. Its standard output and standard error go to
+     * {@code output}.
      */
     public Process start(String line, Path output) throws IOException {
         var command = new ArrayList<>(commandPrefix);
         command.addAll(List.of("sh", "-c", "exec " + line));
-        var builder =
-                new ProcessBuilder(command)
-                        .redirectErrorStream(true)
-                        .redirectOutput(output.toFile());
+        var builder = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(output.toFile());
         Launcher.removeConsulVariables(builder);
         Launcher.addJavaOptions(builder);
         return builder.start();

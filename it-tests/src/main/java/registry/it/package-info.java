@@ -1,6 +1,6 @@
 /**
- * A test harness that runs the packaged distribution as real processes. The registry's integration
- * tests use it, and so can the tests of applications that depend on the registry.
+ * A test harness that runs the packaged distribution as real processes. The registry's integration tests use it, and so
+ * can the tests of applications that depend on the registry.
  */
 @NullMarked
 package registry.it;

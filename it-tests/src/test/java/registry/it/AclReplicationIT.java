@@ -18,17 +18,17 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient.Response;
 
 /**
- * Tests ACL replication to a secondary datacenter while the primary datacenter fails, is rebuilt,
- * is restored or is replaced.
+ * Tests ACL replication to a secondary datacenter while the primary datacenter fails, is rebuilt, is restored or is
+ * replaced.
  */
 final class AclReplicationIT {
     private static final String ROOT = "aaaaaaaa-1111-2222-3333-444444444444";
     private static final String APP = "bbbbbbbb-1111-2222-3333-444444444444";
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
-    private static AgentProcess prepare(
-            String datacenter, int[] ports, int[] others, Path dataDir, String token) {
+    private static AgentProcess prepare(String datacenter, int[] ports, int[] others, Path dataDir, String token) {
         return AgentProcess.agent()
                 .ports(ports)
                 .dataDir(dataDir)
@@ -44,13 +44,11 @@ final class AclReplicationIT {
 
     /** A datacenter becomes such a secondary if it is renamed without its primary_datacenter. */
     @Test
-    void secondaryWithoutJoinListRejectsBootstrapAndReportsThatItReplicatesNothing()
-            throws Exception {
-        try (var server =
-                AgentProcess.agent()
-                        .with("primary_datacenter", "dc1")
-                        .denyByDefault("initial_management", ROOT)
-                        .start()) {
+    void secondaryWithoutJoinListRejectsBootstrapAndReportsThatItReplicatesNothing() throws Exception {
+        try (var server = AgentProcess.agent()
+                .with("primary_datacenter", "dc1")
+                .denyByDefault("initial_management", ROOT)
+                .start()) {
             awaitText(server, "/v1/acl/token/self", ROOT);
             server.kill();
             server.reconfigure("datacenter", "dc2");
@@ -66,7 +64,8 @@ final class AclReplicationIT {
             server.kill();
             server.reconfigure("primary_datacenter", "dc2");
             server.restart();
-            assertThat(server.sendAs(ROOT, "PUT", "/v1/acl/token", "{}").status()).isEqualTo(200);
+            assertThat(server.sendAs(ROOT, "PUT", "/v1/acl/token", "{}").status())
+                    .isEqualTo(200);
         }
     }
 
@@ -76,56 +75,55 @@ final class AclReplicationIT {
         int[] second = Ports.free(5);
         Path dataDir = Files.createDirectory(directory.resolve("first"));
         try (var primary = prepare("dc1", first, second, dataDir, "initial_management");
-                var secondary =
-                        prepare("dc2", second, first, directory.resolve("second"), "replication")) {
+                var secondary = prepare("dc2", second, first, directory.resolve("second"), "replication")) {
             // Skew the clocks of the two datacenters by less than the token's TTL.
             FakeWallClock clock = FakeWallClock.open();
             clock.setOffset(Duration.ofHours(5));
             clock.environment().forEach(secondary::environment);
             primary.restart();
             secondary.spawn();
-            String policy =
-                    """
+            String policy = """
                     {"Name": "app", "Rules": "key_prefix \\"\\" { policy = \\"write\\" }"}\
                     """;
             assertThat(primary.sendAs(ROOT, "PUT", "/v1/acl/policy", policy).status())
                     .isEqualTo(200);
-            String token =
-                    """
+            String token = """
                     {"SecretID": "%s", "Policies": [{"Name": "app"}], "ExpirationTTL": "6h"}\
-                    """
-                            .formatted(APP);
-            assertThat(primary.sendAs(ROOT, "PUT", "/v1/acl/token", token).status()).isEqualTo(200);
+                    """.formatted(APP);
+            assertThat(primary.sendAs(ROOT, "PUT", "/v1/acl/token", token).status())
+                    .isEqualTo(200);
             await().ignoreExceptions()
                     .until(() -> secondary.sendAs(APP, "PUT", "/v1/kv/a", "x").status() == 200);
             // The replicator records the successful sync after it has applied the token.
             String synced = "Replicating from dc1. The last successful sync was \\d\\d? s ago";
             await().untilAsserted(() ->
                     assertThat(cli(secondary, "acl", "replication")).containsPattern(synced));
-            Response written =
-                    secondary.sendAs(ROOT, "PUT", "/v1/acl/policy", "{\"Name\": \"new\"}");
+            Response written = secondary.sendAs(ROOT, "PUT", "/v1/acl/policy", "{\"Name\": \"new\"}");
             assertThat(written.status()).isEqualTo(200);
-            assertThat(primary.sendAs(ROOT, "GET", "/v1/acl/policy/name/new", "").status())
+            assertThat(primary.sendAs(ROOT, "GET", "/v1/acl/policy/name/new", "")
+                            .status())
                     .isEqualTo(200);
 
-            assertThat(secondary.log())
-                    .contains("primary_datacenter is set without verify_server_hostname");
+            assertThat(secondary.log()).contains("primary_datacenter is set without verify_server_hostname");
 
             primary.kill();
             await().until(() -> status(secondary).contains("LastErrorMessage"));
             // Unknown tokens must be denied while the primary datacenter is down. Consul differs
             // here: it grants every permission to the first request that presents an unknown
             // secret ID.
-            assertThat(secondary.sendAs("made up", "PUT", "/v1/kv/a", "y").status()).isEqualTo(403);
-            assertThat(secondary.sendAs("made up", "GET", "/v1/kv/a", "").status()).isEqualTo(403);
+            assertThat(secondary.sendAs("made up", "PUT", "/v1/kv/a", "y").status())
+                    .isEqualTo(403);
+            assertThat(secondary.sendAs("made up", "GET", "/v1/kv/a", "").status())
+                    .isEqualTo(403);
             String service = "{\"Node\": \"w\", \"Address\": \"10.0.0.1\"}";
-            assertThat(secondary.sendAs("made up", "PUT", "/v1/catalog/register", service).status())
+            assertThat(secondary
+                            .sendAs("made up", "PUT", "/v1/catalog/register", service)
+                            .status())
                     .isEqualTo(403);
             assertThat(secondary.sendAs(APP, "GET", "/v1/kv/a?raw", "").text()).isEqualTo("x");
             Response rejected = secondary.sendAs(ROOT, "PUT", "/v1/acl/policy", policy);
             assertThat(rejected.status()).isEqualTo(500);
-            assertThat(rejected.text())
-                    .contains("failed to forward ACL write to primary datacenter dc1");
+            assertThat(rejected.text()).contains("failed to forward ACL write to primary datacenter dc1");
 
             // The primary restarts without its data.
             Files.move(dataDir, directory.resolve("lost"));
@@ -144,15 +142,9 @@ final class AclReplicationIT {
         Path dataDir = directory.resolve("first");
         String snapshot = directory.resolve("old.snap").toString();
         try (var primary = prepare("dc1", first, second, dataDir, "initial_management");
-                var secondary =
-                        prepare("dc2", second, first, directory.resolve("second"), "replication");
+                var secondary = prepare("dc2", second, first, directory.resolve("second"), "replication");
                 var successor =
-                        prepare(
-                                "dc1",
-                                Ports.free(5),
-                                second,
-                                directory.resolve("third"),
-                                "initial_management")) {
+                        prepare("dc1", Ports.free(5), second, directory.resolve("third"), "initial_management")) {
             secondary.spawn();
             primary.restart();
             JsonNode old = createToken(primary, secondary);
@@ -197,15 +189,14 @@ final class AclReplicationIT {
         }
     }
 
-    private static JsonNode createToken(AgentProcess primary, AgentProcess secondary)
-            throws Exception {
-        JsonNode token = Json.tree(primary.sendAs(ROOT, "PUT", "/v1/acl/token", "{}").body());
+    private static JsonNode createToken(AgentProcess primary, AgentProcess secondary) throws Exception {
+        JsonNode token =
+                Json.tree(primary.sendAs(ROOT, "PUT", "/v1/acl/token", "{}").body());
         awaitStatus(secondary, token, 200);
         return token;
     }
 
-    private static void revoke(AgentProcess primary, AgentProcess secondary, JsonNode token)
-            throws Exception {
+    private static void revoke(AgentProcess primary, AgentProcess secondary, JsonNode token) throws Exception {
         String path = "/v1/acl/token/" + token.path("AccessorID").asText();
         assertThat(primary.sendAs(ROOT, "DELETE", path, "").text()).isEqualTo("true");
         awaitStatus(secondary, token, 403);
@@ -215,7 +206,8 @@ final class AclReplicationIT {
         String secret = token.path("SecretID").asText();
         await().ignoreExceptions()
                 .until(
-                        () -> agent.sendAs(secret, "GET", "/v1/acl/token/self", "").status(),
+                        () -> agent.sendAs(secret, "GET", "/v1/acl/token/self", "")
+                                .status(),
                         status -> status == expected);
     }
 
@@ -230,7 +222,8 @@ final class AclReplicationIT {
 
     private static Launcher.Result run(AgentProcess agent, String... args) {
         return Launcher.run(
-                Stream.concat(Stream.of(Launcher.registry().toString()), Stream.of(args)).toList(),
+                Stream.concat(Stream.of(Launcher.registry().toString()), Stream.of(args))
+                        .toList(),
                 Map.of("CONSUL_HTTP_ADDR", agent.http(), "CONSUL_HTTP_TOKEN", ROOT),
                 "");
     }

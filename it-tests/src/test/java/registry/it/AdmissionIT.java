@@ -26,10 +26,9 @@ import registry.common.tls.TlsFiles;
 import registry.common.util.ByteArrays;
 
 /**
- * Tests which peers may connect to a server's RPC port at each step of the TLS and gossip
- * encryption guides. The server logs at startup what access it gives to peers that lack the gossip
- * key. The test verifies that such peers get exactly that access. It also verifies that a client
- * agent that follows the same guide keeps working.
+ * Tests which peers may connect to a server's RPC port at each step of the TLS and gossip encryption guides. The server
+ * logs at startup what access it gives to peers that lack the gossip key. The test verifies that such peers get exactly
+ * that access. It also verifies that a client agent that follows the same guide keeps working.
  */
 @Execution(ExecutionMode.CONCURRENT)
 final class AdmissionIT {
@@ -41,23 +40,15 @@ final class AdmissionIT {
     private static Certificates certificates;
 
     /**
-     * A test case that configures a server and a client agent. It also states the access that two
-     * kinds of peer are expected to get on the server's RPC port. An access level is {@code
-     * server}, {@code client} or {@code rejected}.
+     * A test case that configures a server and a client agent. It also states the access that two kinds of peer are
+     * expected to get on the server's RPC port. An access level is {@code server}, {@code client} or {@code rejected}.
      *
      * @param server the server's settings in addition to {@code encrypt}
      * @param client the client agent's settings in addition to {@code encrypt}
-     * @param unauthenticated the expected access for a peer that has neither the gossip key nor a
-     *     certificate
-     * @param clientCertificateOnly the expected access for a peer that has a client certificate but
-     *     not the gossip key
+     * @param unauthenticated the expected access for a peer that has neither the gossip key nor a certificate
+     * @param clientCertificateOnly the expected access for a peer that has a client certificate but not the gossip key
      */
-    record Recipe(
-            String name,
-            String server,
-            String client,
-            String unauthenticated,
-            String clientCertificateOnly) {
+    record Recipe(String name, String server, String client, String unauthenticated, String clientCertificateOnly) {
         @Override
         public String toString() {
             return name;
@@ -70,9 +61,9 @@ final class AdmissionIT {
     }
 
     /**
-     * Returns the test cases. The server and client configurations are written as space-separated
-     * lists of boolean settings. A setting is true unless it has a leading "!". The words "ca" and
-     * "cert" are shorthand for the TLS file settings.
+     * Returns the test cases. The server and client configurations are written as space-separated lists of boolean
+     * settings. A setting is true unless it has a leading "!". The words "ca" and "cert" are shorthand for the TLS file
+     * settings.
      */
     static List<Recipe> recipes() {
         String round1 = "!encrypt_verify_incoming !encrypt_verify_outgoing";
@@ -85,18 +76,8 @@ final class AdmissionIT {
                 new Recipe("first key, round 3", "", round2, "rejected", "rejected"),
                 new Recipe("HTTPS and RPC TLS, step 1", "ca cert", "", "rejected", "rejected"),
                 new Recipe("RPC TLS, step 2", step2, step2, "rejected", "rejected"),
-                new Recipe(
-                        "RPC TLS, step 3",
-                        step2 + " verify_incoming_rpc",
-                        step2,
-                        "rejected",
-                        "server"),
-                new Recipe(
-                        "verify_server_hostname",
-                        hostname + " verify_incoming_rpc",
-                        hostname,
-                        "rejected",
-                        "client"),
+                new Recipe("RPC TLS, step 3", step2 + " verify_incoming_rpc", step2, "rejected", "server"),
+                new Recipe("verify_server_hostname", hostname + " verify_incoming_rpc", hostname, "rejected", "client"),
                 new Recipe(
                         "auto_encrypt",
                         hostname + " verify_incoming_rpc allow_tls",
@@ -109,17 +90,15 @@ final class AdmissionIT {
     @MethodSource("recipes")
     void grantsPeersTheAccessReportedInStartupLog(Recipe recipe) throws Exception {
         int[] ports = Ports.free(5);
-        try (AgentProcess server =
-                        configure(recipe.server, certificates.agent(), certificates.agentKey())
-                                .ports(ports)
-                                .start();
-                AgentProcess client =
-                        configure(recipe.client, certificates.cli(), certificates.cliKey())
-                                .with("node_name", "c1")
-                                .with("server", false)
-                                .without("bootstrap_expect")
-                                .with("retry_join", List.of("127.0.0.1:" + ports[2]))
-                                .start()) {
+        try (AgentProcess server = configure(recipe.server, certificates.agent(), certificates.agentKey())
+                        .ports(ports)
+                        .start();
+                AgentProcess client = configure(recipe.client, certificates.cli(), certificates.cliKey())
+                        .with("node_name", "c1")
+                        .with("server", false)
+                        .without("bootstrap_expect")
+                        .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                        .start()) {
             await().until(() ->
                     client.client().put("/v1/kv/key", new byte[1], WAIT_TIMEOUT).isOk());
 
@@ -127,21 +106,14 @@ final class AdmissionIT {
             String plain = access(server, () -> new Socket("127.0.0.1", port));
             assertThat(plain).isEqualTo(recipe.unauthenticated);
             if (recipe.server.contains("cert")) {
-                assertThat(access(server, () -> tls(port, null, null)))
-                        .isEqualTo(recipe.unauthenticated);
-                assertThat(
-                                access(
-                                        server,
-                                        () -> tls(port, certificates.cli(), certificates.cliKey())))
+                assertThat(access(server, () -> tls(port, null, null))).isEqualTo(recipe.unauthenticated);
+                assertThat(access(server, () -> tls(port, certificates.cli(), certificates.cliKey())))
                         .isEqualTo(recipe.clientCertificateOnly);
             }
             assertThat(server.log())
                     .containsPattern(
                             "server RPC port admission: port=%d unauthenticated=%s .* client_certificate_only=%s"
-                                    .formatted(
-                                            port,
-                                            recipe.unauthenticated,
-                                            recipe.clientCertificateOnly));
+                                    .formatted(port, recipe.unauthenticated, recipe.clientCertificateOnly));
         }
     }
 
@@ -151,9 +123,7 @@ final class AdmissionIT {
             switch (setting) {
                 case "" -> {}
                 case "ca" -> setup.with("ca_file", certificates.ca().toString());
-                case "cert" ->
-                        setup.with("cert_file", certificate.toString())
-                                .with("key_file", key.toString());
+                case "cert" -> setup.with("cert_file", certificate.toString()).with("key_file", key.toString());
                 case "allow_tls", "tls" -> setup.with("auto_encrypt", Map.of(setting, true));
                 default -> setup.with(setting.replace("!", ""), !setting.startsWith("!"));
             }
@@ -161,24 +131,18 @@ final class AdmissionIT {
         return setup;
     }
 
-    private static Socket tls(int port, @Nullable Path certificate, @Nullable Path key)
-            throws IOException {
-        var files =
-                new TlsFiles(
-                        TlsFile.of("ca_file", certificates.ca()),
-                        TlsFile.of("cert_file", certificate),
-                        TlsFile.of("key_file", key));
-        return files.load(TlsFiles.Trust.CA)
-                .context()
-                .getSocketFactory()
-                .createSocket("127.0.0.1", port);
+    private static Socket tls(int port, @Nullable Path certificate, @Nullable Path key) throws IOException {
+        var files = new TlsFiles(
+                TlsFile.of("ca_file", certificates.ca()),
+                TlsFile.of("cert_file", certificate),
+                TlsFile.of("key_file", key));
+        return files.load(TlsFiles.Trust.CA).context().getSocketFactory().createSocket("127.0.0.1", port);
     }
 
     private static String access(AgentProcess server, Callable<Socket> connect) throws Exception {
-        String cluster =
-                Json.tree(server.get("/v1/agent/self").body())
-                        .at("/Stats/raft/cluster_id")
-                        .asText();
+        String cluster = Json.tree(server.get("/v1/agent/self").body())
+                .at("/Stats/raft/cluster_id")
+                .asText();
         if (isAdmitted(connect, RAFT_PROTOCOL, cluster)) {
             return "server";
         }
@@ -186,20 +150,12 @@ final class AdmissionIT {
     }
 
     /** Returns whether the server responds to a handshake for the protocol. */
-    private static boolean isAdmitted(Callable<Socket> connect, byte protocol, String cluster)
-            throws Exception {
+    private static boolean isAdmitted(Callable<Socket> connect, byte protocol, String cluster) throws Exception {
         try (Socket socket = connect.call()) {
             socket.setSoTimeout((int) WAIT_TIMEOUT.toMillis());
             socket.getOutputStream()
-                    .write(
-                            ByteArrays.of(
-                                    "RGST".getBytes(UTF_8),
-                                    (byte) 1,
-                                    protocol,
-                                    cluster,
-                                    "peer",
-                                    "",
-                                    FEATURE_LEVEL));
+                    .write(ByteArrays.of(
+                            "RGST".getBytes(UTF_8), (byte) 1, protocol, cluster, "peer", "", FEATURE_LEVEL));
             return socket.getInputStream().read() >= 0;
         } catch (SSLException | SocketException rejected) {
             return false;

@@ -9,26 +9,24 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * An intentional difference from Consul. Each line of the allow file has the form {@code
- * group#number kind: reason} and may list several calls, as in {@code http#34 http#35 absent: agent
- * cache}. Lines that start with {@code //} are comments, and lines that start with {@code random}
- * are read by {@code random_calls.py}.
+ * An intentional difference from Consul. Each line of the allow file has the form {@code group#number kind: reason} and
+ * may list several calls, as in {@code http#34 http#35 absent: agent cache}. Lines that start with {@code //} are
+ * comments, and lines that start with {@code random} are read by {@code random_calls.py}.
  */
 record AllowedDifference(String id, Kind kind, String reason) {
     private static final Pattern LINE =
-            Pattern.compile(
-                    "((?:\\w+#\\d+ )+)(go-text|defect|finer|lags|newer|added|unread|absent): (\\S.*)");
+            Pattern.compile("((?:\\w+#\\d+ )+)(go-text|defect|finer|lags|newer|added|unread|absent): (\\S.*)");
 
     /** The accepted categories of differences. */
     enum Kind {
         /**
-         * Text that Consul gets from a Go library, such as a parser's error message. If the text
-         * has a fixed prefix, the registry reproduces only that prefix.
+         * Text that Consul gets from a Go library, such as a parser's error message. If the text has a fixed prefix,
+         * the registry reproduces only that prefix.
          */
         GO_TEXT("go-text"),
         /**
-         * A bug in Consul, such as a crash, a dropped connection, unbounded work, or resetting a
-         * key's {@code LockIndex} on a plain write.
+         * A bug in Consul, such as a crash, a dropped connection, unbounded work, or resetting a key's
+         * {@code LockIndex} on a plain write.
          */
         DEFECT("defect"),
         /** An index that is more fine-grained than Consul's and therefore changes less often. */
@@ -66,9 +64,8 @@ record AllowedDifference(String id, Kind kind, String reason) {
     }
 
     /**
-     * Reads the file of allowed differences and returns its entries by ID, in file order. Lines
-     * that start with {@code random} are skipped, because they apply only to randomly generated
-     * requests.
+     * Reads the file of allowed differences and returns its entries by ID, in file order. Lines that start with
+     * {@code random} are skipped, because they apply only to randomly generated requests.
      */
     static Map<String, AllowedDifference> read(Path file) throws IOException {
         var entries = new LinkedHashMap<String, AllowedDifference>();
@@ -81,18 +78,12 @@ record AllowedDifference(String id, Kind kind, String reason) {
             Matcher matcher = LINE.matcher(line);
             if (!matcher.matches()) {
                 throw new IllegalArgumentException(
-                        file
-                                + ":"
-                                + number
-                                + ": \""
-                                + line
-                                + "\" is not \"group#number kind: reason\"");
+                        file + ":" + number + ": \"" + line + "\" is not \"group#number kind: reason\"");
             }
             for (String id : matcher.group(1).split(" ")) {
                 var entry = new AllowedDifference(id, Kind.of(matcher.group(2)), matcher.group(3));
                 if (entries.put(id, entry) != null) {
-                    throw new IllegalArgumentException(
-                            file + ":" + number + ": " + id + " is listed twice");
+                    throw new IllegalArgumentException(file + ":" + number + ": " + id + " is listed twice");
                 }
             }
         }

@@ -28,8 +28,11 @@ import registry.testsupport.Waits;
 final class AutoJoinIT {
     private static final String ZONE = "us-east1-b";
 
-    @TempDir private Path directory;
-    @AutoClose private CloudStub cloud;
+    @TempDir
+    private Path directory;
+
+    @AutoClose
+    private CloudStub cloud;
 
     @BeforeEach
     void start() throws IOException {
@@ -41,20 +44,16 @@ final class AutoJoinIT {
     }
 
     private String command(String script) throws IOException {
-        return "exec=sh %s %s"
-                .formatted(Files.writeString(directory.resolve("list"), script), SECRET);
+        return "exec=sh %s %s".formatted(Files.writeString(directory.resolve("list"), script), SECRET);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"aws", "gce"})
     void formsClusterThroughProvider(String provider) throws Exception {
-        Cluster.Builder plan =
-                Cluster.of(3).clients(1).onLoopback().with("retry_join", List.of(entry(provider)));
+        Cluster.Builder plan = Cluster.of(3).clients(1).onLoopback().with("retry_join", List.of(entry(provider)));
         cloud.environment().forEach(plan::environment);
         try (Cluster cluster = plan.prepare()) {
-            cluster.servers()
-                    .forEach(node ->
-                            cloud.instances.add(new Instance(node.address(), "server", ZONE)));
+            cluster.servers().forEach(node -> cloud.instances.add(new Instance(node.address(), "server", ZONE)));
             cluster.node("c1").agent().reconfigure("log_level", "trace");
             assertFormsWithoutLeakingSecret(cluster);
         }
@@ -63,16 +62,16 @@ final class AutoJoinIT {
     @Test
     void formsClusterThroughCommandWithHundredAddressesOfWhichThreeRespond() throws Exception {
         Path list = directory.resolve("addresses");
-        try (Cluster cluster =
-                Cluster.of(3)
-                        .clients(1)
-                        .with("retry_join", List.of(command("cat " + list)))
-                        .prepare()) {
+        try (Cluster cluster = Cluster.of(3)
+                .clients(1)
+                .with("retry_join", List.of(command("cat " + list)))
+                .prepare()) {
             String subnet = cluster.node("s1").address().replaceFirst("\\d+$", "");
             Stream<String> unused = IntStream.range(100, 197).mapToObj(host -> subnet + host);
             Files.write(
                     list,
-                    Stream.concat(unused, cluster.servers().stream().map(Node::address)).toList());
+                    Stream.concat(unused, cluster.servers().stream().map(Node::address))
+                            .toList());
             assertFormsWithoutLeakingSecret(cluster);
 
             // This server would create a cluster of its own if it listened for five seconds from
@@ -107,20 +106,17 @@ final class AutoJoinIT {
 
     @Test
     void federatesTwoDatacentersThroughOneEntry() throws Exception {
-        Cluster.Builder plan =
-                Cluster.of(2)
-                        .onLoopback()
-                        .with("bootstrap_expect", 1)
-                        .with("retry_join", List.of())
-                        .with("retry_interval_wan", "2s")
-                        .with("retry_join_wan", List.of(entry("aws")));
+        Cluster.Builder plan = Cluster.of(2)
+                .onLoopback()
+                .with("bootstrap_expect", 1)
+                .with("retry_join", List.of())
+                .with("retry_interval_wan", "2s")
+                .with("retry_join_wan", List.of(entry("aws")));
         cloud.environment().forEach(plan::environment);
         try (Cluster cluster = plan.prepare()) {
             cluster.node("s2").agent().reconfigure("datacenter", "dc2");
             cluster.restart(cluster.nodes());
-            cluster.nodes()
-                    .forEach(node ->
-                            cloud.instances.add(new Instance(node.address(), "server", ZONE)));
+            cluster.nodes().forEach(node -> cloud.instances.add(new Instance(node.address(), "server", ZONE)));
             await().untilAsserted(() -> {
                 assertThat(cluster.node("s1").get("/v1/catalog/nodes?dc=dc2").text())
                         .contains("\"s2\"");
@@ -132,9 +128,11 @@ final class AutoJoinIT {
 
     @Test
     void joinRequestNeitherRunsNorLogsCommand() throws Exception {
-        try (AgentProcess agent = AgentProcess.agent().with("log_level", "debug").start()) {
+        try (AgentProcess agent =
+                AgentProcess.agent().with("log_level", "debug").start()) {
             Path created = directory.resolve(SECRET);
-            assertThat(agent.send("PUT", "/v1/agent/join/exec=touch%20" + created, "").text())
+            assertThat(agent.send("PUT", "/v1/agent/join/exec=touch%20" + created, "")
+                            .text())
                     .contains("add the entry to retry_join");
             await().until(() -> agent.log().contains("url=/v1/agent/join/"));
             assertThat(created).doesNotExist();
@@ -144,7 +142,8 @@ final class AutoJoinIT {
 
     @Test
     void newServersThatMeetDuringLookupJoinClusterThatItFinds() throws Exception {
-        try (Cluster cluster = Cluster.of(3).clients(1).with("retry_join", List.of()).prepare()) {
+        try (Cluster cluster =
+                Cluster.of(3).clients(1).with("retry_join", List.of()).prepare()) {
             Node old = cluster.node("s1");
             Node client = cluster.node("c1");
             old.agent().reconfigure("bootstrap_expect", 1);
@@ -168,23 +167,20 @@ final class AutoJoinIT {
     @ParameterizedTest
     @ValueSource(strings = {"s1", "c1"})
     void signalStopsAgentThatWaitsForLookup(String name) throws Exception {
-        try (Cluster cluster =
-                Cluster.of(1)
-                        .clients(1)
-                        .onLoopback()
-                        .with("retry_join", List.of("exec=sleep 600"))
-                        .prepare()) {
+        try (Cluster cluster = Cluster.of(1)
+                .clients(1)
+                .onLoopback()
+                .with("retry_join", List.of("exec=sleep 600"))
+                .prepare()) {
             AgentProcess agent = cluster.node(name).agent();
             agent.spawn();
-            ProcessHandle lookup =
-                    await().until(
-                                    () ->
-                                            agent.process()
-                                                    .descendants()
-                                                    .filter(AutoJoinIT::isSleep)
-                                                    .findAny(),
-                                    Optional::isPresent)
-                            .orElseThrow();
+            ProcessHandle lookup = await().until(
+                            () -> agent.process()
+                                    .descendants()
+                                    .filter(AutoJoinIT::isSleep)
+                                    .findAny(),
+                            Optional::isPresent)
+                    .orElseThrow();
             agent.signal("TERM");
             assertThat(agent.awaitExit(Waits.WAIT_TIMEOUT)).isZero();
             assertThat(agent.log()).doesNotContain("failed to look up", "agent started");
@@ -196,18 +192,15 @@ final class AutoJoinIT {
     void logsFirstLookupToFileInNewPrivateDataDirectory() throws Exception {
         Path data = directory.resolve("data");
         Path log = data.resolve("agent.log");
-        try (AgentProcess agent =
-                AgentProcess.agent()
-                        .with("data_dir", data.toString())
-                        .with("log_file", log.toString())
-                        .with("log_level", "info")
-                        .with("retry_join", List.of("exec=echo 127.0.0.1:1"))
-                        .prepare()) {
+        try (AgentProcess agent = AgentProcess.agent()
+                .with("data_dir", data.toString())
+                .with("log_file", log.toString())
+                .with("log_level", "info")
+                .with("retry_join", List.of("exec=echo 127.0.0.1:1"))
+                .prepare()) {
             agent.spawn();
-            await().untilAsserted(() ->
-                    assertThat(log)
-                            .content()
-                            .contains("agent started", "discovered join addresses"));
+            await().untilAsserted(
+                            () -> assertThat(log).content().contains("agent started", "discovered join addresses"));
             assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(data)))
                     .isEqualTo("rwx------");
         }
@@ -228,12 +221,10 @@ final class AutoJoinIT {
     void onlyMigrationCheckCallsProvidersAndNoCheckRunsCommand() throws Exception {
         Path created = directory.resolve("created");
         Files.writeString(
-                directory.resolve("consul.hcl"),
-                """
+                directory.resolve("consul.hcl"), """
                 server = true bind_addr = "127.0.0.1" data_dir = "%s/data"
                 retry_join = ["%s", "exec=touch %s"] retry_join_wan = ["%s"]
-                """
-                        .formatted(directory, entry("aws"), created, entry("gce")));
+                """.formatted(directory, entry("aws"), created, entry("gce")));
         assertThat(validate("-quiet").exit()).isZero();
         assertThat(cloud.requestedPaths).isEmpty();
 
@@ -241,26 +232,17 @@ final class AutoJoinIT {
         Launcher.Result passed = validate("-from-consul");
         assertThat(passed.exit()).as(passed.all()).isZero();
 
-        assertRejected(
-                new Response(403, "Denied " + SECRET),
-                "/: status 403: Denied",
-                "zones: status 403: Denied");
-        assertRejected(
-                new Response(200, "<DescribeInstancesResponse><a></b>"),
-                "invalid XML",
-                "not valid JSON");
+        assertRejected(new Response(403, "Denied " + SECRET), "/: status 403: Denied", "zones: status 403: Denied");
+        assertRejected(new Response(200, "<DescribeInstancesResponse><a></b>"), "invalid XML", "not valid JSON");
         assertThat(created).doesNotExist();
     }
 
     @ParameterizedTest
     @CsvSource({"retry_join, 1", "retry_join_wan, 0"})
     void migrationCheckToleratesOnlyEmptyWanLookup(String key, int exitIfEmpty) throws IOException {
-        Files.writeString(
-                directory.resolve("consul.hcl"),
-                """
+        Files.writeString(directory.resolve("consul.hcl"), """
                 server = true bind_addr = "127.0.0.1" data_dir = "%s/data" %s = ["%s"]
-                """
-                        .formatted(directory, key, entry("aws")));
+                """.formatted(directory, key, entry("aws")));
 
         Launcher.Result empty = validate("-from-consul");
         assertThat(empty.out()).containsIgnoringWhitespaces("found no addresses");

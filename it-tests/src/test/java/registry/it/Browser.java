@@ -35,8 +35,8 @@ public final class Browser implements AutoCloseable {
     static final String REBOUND = "rebound.example";
 
     /**
-     * A host name that resolves to the loopback address. The agent accepts it in requests from
-     * non-browser clients, but rejects it in requests from browsers.
+     * A host name that resolves to the loopback address. The agent accepts it in requests from non-browser clients, but
+     * rejects it in requests from browsers.
      */
     static final String REBOUND_PRIVATE = "rebound.internal";
 
@@ -44,15 +44,13 @@ public final class Browser implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /** The key codes of the supported special keys, by key name. */
-    private static final Map<String, Integer> KEY_CODES =
-            Map.of("Enter", 13, "Escape", 27, "Tab", 9);
+    private static final Map<String, Integer> KEY_CODES = Map.of("Enter", 13, "Escape", 27, "Tab", 9);
 
     /**
-     * A script that runs axe-core and returns a description of each accessibility violation.
-     * Preloading is disabled because it fetches style sheets, which no enabled rule needs.
+     * A script that runs axe-core and returns a description of each accessibility violation. Preloading is disabled
+     * because it fetches style sheets, which no enabled rule needs.
      */
-    private static final String FIND_VIOLATIONS =
-            """
+    private static final String FIND_VIOLATIONS = """
             axe.run({preload: false, resultTypes: ['violations']}).then(result =>
                 result.violations.flatMap(rule => rule.nodes.map(node => `${rule.help}: ${node.html}`)))
             """;
@@ -64,16 +62,12 @@ public final class Browser implements AutoCloseable {
 
     private final WebSocket socket;
     private final AtomicInteger lastCallId = new AtomicInteger();
-    private final Map<Integer, CompletableFuture<JsonNode>> pendingCalls =
-            new ConcurrentHashMap<>();
+    private final Map<Integer, CompletableFuture<JsonNode>> pendingCalls = new ConcurrentHashMap<>();
 
     /** Uncaught exceptions, native dialogs and violations of the content security policy. */
     private final List<String> errors = new CopyOnWriteArrayList<>();
 
-    /**
-     * Skips the test if Chromium is not installed. In CI, a missing Chromium fails the test
-     * instead.
-     */
+    /** Skips the test if Chromium is not installed. In CI, a missing Chromium fails the test instead. */
     public static void assumeInstalled() {
         Prerequisites.requirePrograms(EXECUTABLE.toString());
     }
@@ -83,25 +77,24 @@ public final class Browser implements AutoCloseable {
         this.profile = profile;
         // Chromium's sandbox does not work for root.
         boolean root = System.getProperty("user.name").equals("root");
-        process =
-                new ProcessBuilder(
-                                EXECUTABLE.toString(),
-                                "--headless=new",
-                                root ? "--no-sandbox" : "--no-default-browser-check",
-                                "--disable-gpu",
-                                "--disable-quic",
-                                "--disable-sync",
-                                "--disable-background-networking",
-                                "--disable-component-update",
-                                "--no-first-run",
-                                "--disable-dev-shm-usage",
-                                "--host-resolver-rules=MAP rebound.* 127.0.0.1",
-                                "--remote-debugging-port=0",
-                                "--user-data-dir=" + profile,
-                                "about:blank")
-                        .redirectErrorStream(true)
-                        .redirectOutput(profile.resolve("log").toFile())
-                        .start();
+        process = new ProcessBuilder(
+                        EXECUTABLE.toString(),
+                        "--headless=new",
+                        root ? "--no-sandbox" : "--no-default-browser-check",
+                        "--disable-gpu",
+                        "--disable-quic",
+                        "--disable-sync",
+                        "--disable-background-networking",
+                        "--disable-component-update",
+                        "--no-first-run",
+                        "--disable-dev-shm-usage",
+                        "--host-resolver-rules=MAP rebound.* 127.0.0.1",
+                        "--remote-debugging-port=0",
+                        "--user-data-dir=" + profile,
+                        "about:blank")
+                .redirectErrorStream(true)
+                .redirectOutput(profile.resolve("log").toFile())
+                .start();
         Path port = profile.resolve("DevToolsActivePort");
         await().until(() -> Files.exists(port) && Files.size(port) > 0);
         var http = HttpClient.newHttpClient();
@@ -120,10 +113,7 @@ public final class Browser implements AutoCloseable {
         enableEvents();
     }
 
-    /**
-     * Opens an empty tab in a new window, so that both tabs are visible. Closing the result closes
-     * only that tab.
-     */
+    /** Opens an empty tab in a new window, so that both tabs are visible. Closing the result closes only that tab. */
     public Browser newTab() throws IOException {
         JsonNode tab = call("Target.createTarget", Map.of("url", "about:blank", "newWindow", true));
         return new Browser(profile, tab.path("targetId").asText());
@@ -143,13 +133,12 @@ public final class Browser implements AutoCloseable {
     }
 
     /**
-     * Returns the WebSocket URL of the first tab in the DevTools target list, or an empty string if
-     * there is no tab yet.
+     * Returns the WebSocket URL of the first tab in the DevTools target list, or an empty string if there is no tab
+     * yet.
      */
-    private static String findTabUrl(HttpClient http, URI list)
-            throws IOException, InterruptedException {
-        String targets =
-                http.send(HttpRequest.newBuilder(list).build(), BodyHandlers.ofString()).body();
+    private static String findTabUrl(HttpClient http, URI list) throws IOException, InterruptedException {
+        String targets = http.send(HttpRequest.newBuilder(list).build(), BodyHandlers.ofString())
+                .body();
         for (JsonNode target : JSON.readTree(targets)) {
             if (target.path("type").asText().equals("page")) {
                 return target.path("webSocketDebuggerUrl").asText();
@@ -194,10 +183,7 @@ public final class Browser implements AutoCloseable {
         var response = new CompletableFuture<JsonNode>();
         pendingCalls.put(id, response);
         try {
-            socket.sendText(
-                            JSON.writeValueAsString(
-                                    Map.of("id", id, "method", method, "params", params)),
-                            true)
+            socket.sendText(JSON.writeValueAsString(Map.of("id", id, "method", method, "params", params)), true)
                     .join();
         } catch (IOException e) {
             throw new AssertionError(e);
@@ -212,8 +198,8 @@ public final class Browser implements AutoCloseable {
     }
 
     /**
-     * Evaluates a JavaScript expression in the page and returns its value. If the value is a
-     * promise, waits for it and returns its result.
+     * Evaluates a JavaScript expression in the page and returns its value. If the value is a promise, waits for it and
+     * returns its result.
      */
     public JsonNode value(String expression) {
         return call(
@@ -237,8 +223,7 @@ public final class Browser implements AutoCloseable {
                     .pollInterval(Duration.ofMillis(20))
                     .until(() -> value(expression).asBoolean());
         } catch (ConditionTimeoutException e) {
-            throw new AssertionError(
-                    "not true: %s%n%s".formatted(expression, value("document.body.innerText")), e);
+            throw new AssertionError("not true: %s%n%s".formatted(expression, value("document.body.innerText")), e);
         }
     }
 
@@ -248,8 +233,8 @@ public final class Browser implements AutoCloseable {
     }
 
     /**
-     * Waits until the elements that match the selector have exactly the expected texts, in order.
-     * Whitespace in the elements' texts is collapsed before the comparison.
+     * Waits until the elements that match the selector have exactly the expected texts, in order. Whitespace in the
+     * elements' texts is collapsed before the comparison.
      */
     public void awaitTexts(String selector, String... expected) {
         await().pollInterval(Duration.ofMillis(20))
@@ -266,16 +251,13 @@ public final class Browser implements AutoCloseable {
 
     /** Waits for an element that matches the selector and contains the text, and clicks it. */
     public void click(String selector, String text) {
-        awaitTrue(
-                "(element => element && !element.disabled && (element.click(), true))(%s)"
-                        .formatted(find(selector, text)));
+        awaitTrue("(element => element && !element.disabled && (element.click(), true))(%s)"
+                .formatted(find(selector, text)));
     }
 
     /** Waits for a form field and replaces its content by typing. */
     public void fill(String selector, String text) {
-        awaitTrue(
-                "(field => field && (field.focus(), field.select(), true))(%s[0])"
-                        .formatted(all(selector)));
+        awaitTrue("(field => field && (field.focus(), field.select(), true))(%s[0])".formatted(all(selector)));
         type(text);
     }
 
@@ -297,8 +279,8 @@ public final class Browser implements AutoCloseable {
     }
 
     /**
-     * Fails if axe-core finds an accessibility violation on the current page. Checks the light and
-     * the dark color scheme, each at the width of a desktop and of a phone.
+     * Fails if axe-core finds an accessibility violation on the current page. Checks the light and the dark color
+     * scheme, each at the width of a desktop and of a phone.
      */
     public void assertAccessible() {
         if (!value("'axe' in window").asBoolean()) {
@@ -322,17 +304,14 @@ public final class Browser implements AutoCloseable {
     public void assertNothingIsClipped() {
         for (int width : List.of(360, 390, 768, 1181, 1280)) {
             setWidth(width);
-            String clipped =
-                    all("html, header, header .tabs")
-                            + ".filter(each => each.scrollWidth > each.clientWidth).map(each => each.tagName)";
+            String clipped = all("html, header, header .tabs")
+                    + ".filter(each => each.scrollWidth > each.clientWidth).map(each => each.tagName)";
             assertThat(value(clipped).toString()).as("clipped at %d px", width).isEqualTo("[]");
         }
         call("Emulation.clearDeviceMetricsOverride", Map.of());
     }
 
-    /**
-     * Returns the result of a JavaScript expression in a window that is {@code width} pixels wide.
-     */
+    /** Returns the result of a JavaScript expression in a window that is {@code width} pixels wide. */
     public JsonNode valueAtWidth(int width, String expression) {
         setWidth(width);
         JsonNode result = value(expression);
@@ -351,8 +330,7 @@ public final class Browser implements AutoCloseable {
     }
 
     private static String find(String selector, String text) {
-        return "%s.find(each => each.innerText.includes(%s))"
-                .formatted(all(selector), new TextNode(text));
+        return "%s.find(each => each.innerText.includes(%s))".formatted(all(selector), new TextNode(text));
     }
 
     /** Presses keys in order. A key is a character or a name such as Enter. */
@@ -362,18 +340,8 @@ public final class Browser implements AutoCloseable {
             String text = key.equals("Enter") ? "\r" : code == 0 ? key : "";
             call(
                     "Input.dispatchKeyEvent",
-                    Map.of(
-                            "type",
-                            "keyDown",
-                            "key",
-                            key,
-                            "text",
-                            text,
-                            "windowsVirtualKeyCode",
-                            code));
-            call(
-                    "Input.dispatchKeyEvent",
-                    Map.of("type", "keyUp", "key", key, "windowsVirtualKeyCode", code));
+                    Map.of("type", "keyDown", "key", key, "text", text, "windowsVirtualKeyCode", code));
+            call("Input.dispatchKeyEvent", Map.of("type", "keyUp", "key", key, "windowsVirtualKeyCode", code));
         }
     }
 

@@ -13,15 +13,15 @@ import org.jspecify.annotations.Nullable;
 import registry.common.harness.CleanupReaper;
 
 /**
- * The files that {@code registry tls} creates: the CA certificate, a certificate and key for a
- * server, and a certificate and key for the CLI.
+ * The files that {@code registry tls} creates: the CA certificate, a certificate and key for a server, and a
+ * certificate and key for the CLI.
  */
 public record Certificates(Path ca, Path agent, Path agentKey, Path cli, Path cliKey) {
     private static @Nullable Path originals;
 
     /**
-     * Copies a CA, a server certificate and a CLI certificate to {@code directory}. All tests in a
-     * JVM get the same ones, because creating them starts six JVMs.
+     * Copies a CA, a server certificate and a CLI certificate to {@code directory}. All tests in a JVM get the same
+     * ones, because creating them starts six JVMs.
      */
     public static Certificates in(Path directory) {
         try (Stream<Path> files = Files.list(originals())) {
@@ -60,10 +60,7 @@ public record Certificates(Path ca, Path agent, Path agentKey, Path cli, Path cl
         }
     }
 
-    /**
-     * Configures the agent to use the server certificate and to require a client certificate for
-     * HTTPS.
-     */
+    /** Configures the agent to use the server certificate and to require a client certificate for HTTPS. */
     AgentProcess.Builder addTo(AgentProcess.Builder setup) {
         return setup.with("ca_file", ca.toString())
                 .with("cert_file", agent.toString())

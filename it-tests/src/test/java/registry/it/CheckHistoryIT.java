@@ -11,9 +11,7 @@ final class CheckHistoryIT {
     @Test
     void keepsCheckHistoryAfterCrash() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().start()) {
-            agent.put(
-                    "/v1/agent/check/register",
-                    "{\"ID\":\"door\",\"Name\":\"door\",\"TTL\":\"24h\"}");
+            agent.put("/v1/agent/check/register", "{\"ID\":\"door\",\"Name\":\"door\",\"TTL\":\"24h\"}");
             agent.put("/v1/agent/check/pass/door?note=closed+again", "");
             agent.put("/v1/agent/check/fail/door?note=stands+open", "");
             agent.put("/v1/agent/check/warn/door?note=creaks", "");
@@ -22,13 +20,7 @@ final class CheckHistoryIT {
             var response = agent.get("/v1/health/history?check=door");
             assertThat(response.status()).isEqualTo(200);
             assertThat(response.text())
-                    .contains(
-                            "closed again",
-                            "stands open",
-                            "creaks",
-                            "passing",
-                            "critical",
-                            "warning");
+                    .contains("closed again", "stands open", "creaks", "passing", "critical", "warning");
             Launcher.Result result = agent.cli("checks", "history", "door");
             assertThat(result.exit()).as(result.all()).isZero();
             assertThat(result.out()).contains("closed again", "stands open", "creaks");
@@ -40,9 +32,7 @@ final class CheckHistoryIT {
     void logsCriticalCheckAtWarnWithItsOutput(AgentProcess agent) throws Exception {
         agent.put("/v1/agent/check/register", "{\"Name\":\"logged\",\"TTL\":\"24h\"}");
         agent.put("/v1/agent/check/pass/logged", "");
-        agent.put(
-                "/v1/agent/check/update/logged",
-                """
+        agent.put("/v1/agent/check/update/logged", """
                 {"Status": "critical", "Output": "GET http://user:secret@api:80/health?key=secret\\nreturned 503"}
                 """);
 

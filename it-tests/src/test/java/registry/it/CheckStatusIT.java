@@ -53,7 +53,10 @@ final class CheckStatusIT {
     static void start() throws Exception {
         int[] ports = Ports.free(5);
         dnsPort = ports[1];
-        agent = AgentProcess.agent().ports(ports).with("ui_config", Map.of("enabled", true)).start();
+        agent = AgentProcess.agent()
+                .ports(ports)
+                .with("ui_config", Map.of("enabled", true))
+                .start();
         for (Row row : ROWS) {
             agent.put("/v1/catalog/register", """
                     {"Node": "%1$s", "Address": "%2$s", "Service": {"Service": "%1$s", "Port": 5432}, "Checks": [

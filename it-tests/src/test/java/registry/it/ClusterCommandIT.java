@@ -44,21 +44,22 @@ import registry.common.tls.ClientTls;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Tests the protocol, the security and the cleanup of {@code registry test-cluster}. The tests of
- * the module {@code test-kit} cover the effects of its commands.
+ * Tests the protocol, the security and the cleanup of {@code registry test-cluster}. The tests of the module
+ * {@code test-kit} cover the effects of its commands.
  */
 final class ClusterCommandIT {
     private static final ObjectMapper JSON = new ObjectMapper();
-    private static final Path SPEC =
-            Path.of("../api-spec/src/main/resources/openapi/test-cluster.yaml");
+    private static final Path SPEC = Path.of("../api-spec/src/main/resources/openapi/test-cluster.yaml");
 
     /** An address of this host that a listener on 127.0.0.1 does not serve. */
     private static final String OTHER_ADDRESS = "127.0.0.2";
 
-    @TempDir private static Path directory;
+    @TempDir
+    private static Path directory;
 
     /** A single server that is started as in a container with published ports. */
-    @AutoClose private static Cluster shared;
+    @AutoClose
+    private static Cluster shared;
 
     private static int sharedPort;
 
@@ -67,8 +68,7 @@ final class ClusterCommandIT {
      *
      * @param temp the directory in which the process creates its files
      */
-    private record Cluster(Process process, JsonNode startupLine, Path temp)
-            implements AutoCloseable {
+    private record Cluster(Process process, JsonNode startupLine, Path temp) implements AutoCloseable {
         /** Runs a shell script in which {@code "$@"} starts a single server. */
         static Cluster start(String script) throws IOException {
             Path temp = Files.createTempDirectory(directory, "it's \"odd\" ");
@@ -91,8 +91,7 @@ final class ClusterCommandIT {
         }
 
         Response send(String route, String body, String authorization) throws Exception {
-            Map<String, String> headers =
-                    authorization.isEmpty() ? Map.of() : Map.of("Authorization", authorization);
+            Map<String, String> headers = authorization.isEmpty() ? Map.of() : Map.of("Authorization", authorization);
             String[] words = route.split(" ");
             return RegistryClient.shortLived(uri("/control"), headers, ClientTls.DEFAULT)
                     .send(words[0], words[1], body.getBytes(UTF_8), WAIT_TIMEOUT);
@@ -106,8 +105,8 @@ final class ClusterCommandIT {
         }
 
         /**
-         * Waits until the agent has exited and the files are deleted. The ports are not checked,
-         * because a concurrent test may take them as soon as the cluster releases them.
+         * Waits until the agent has exited and the files are deleted. The ports are not checked, because a concurrent
+         * test may take them as soon as the cluster releases them.
          */
         void awaitCleanup(ProcessHandle agent) {
             await().untilAsserted(() -> {
@@ -160,24 +159,28 @@ final class ClusterCommandIT {
             }
             if (isCommand) {
                 commands.add(path.getKey().substring("/v1/".length()));
-                String body = path.getValue().at("/post/requestBody/$ref").asText().substring(1);
+                String body =
+                        path.getValue().at("/post/requestBody/$ref").asText().substring(1);
                 JsonNode fields = spec.at(body + "/content/application~1json/schema/properties");
                 assertThat(error(shared.send(route, "{\"x\": 1}"), 400))
-                        .endsWith(
-                                "expected "
-                                        + String.join(
-                                                " or ",
-                                                fields.propertyStream()
-                                                        .map(Map.Entry::getKey)
-                                                        .toList()));
+                        .endsWith("expected "
+                                + String.join(
+                                        " or ",
+                                        fields.propertyStream()
+                                                .map(Map.Entry::getKey)
+                                                .toList()));
             }
         }
         String unknownRoute = error(shared.send("POST /v1/x", ""), 404);
         assertThat(unknownRoute.replaceFirst(".* the commands ", "").split(", "))
                 .containsExactlyInAnyOrderElementsOf(commands);
         assertMatches(spec, "StartupLine", shared.startupLine);
-        assertMatches(spec, "Cluster", JSON.readTree(shared.send("GET /v1/cluster", "").body()));
-        assertMatches(spec, "Cluster", JSON.readTree(shared.send("POST /v1/reset", "").body()));
+        assertMatches(
+                spec,
+                "Cluster",
+                JSON.readTree(shared.send("GET /v1/cluster", "").body()));
+        assertMatches(
+                spec, "Cluster", JSON.readTree(shared.send("POST /v1/reset", "").body()));
     }
 
     private static void assertMatches(JsonNode spec, String schema, JsonNode value) {
@@ -188,10 +191,7 @@ final class ClusterCommandIT {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     kill            | {                            | 400 | not valid JSON
                     kill            | []                           | 400 | expected a JSON object
                     kill            | {}                           | 400 | agents is missing
@@ -204,8 +204,7 @@ final class ClusterCommandIT {
                     fail            | {"agents": ["s1"]}           | 409 | s1 is running
                     transfer-leader | {}                           | 409 | no other server
                     """)
-    void rejectsInvalidCommandWithoutEffect(String command, String body, int status, String error)
-            throws Exception {
+    void rejectsInvalidCommandWithoutEffect(String command, String body, int status, String error) throws Exception {
         assertThat(error(shared.send("POST /v1/" + command, body), status)).contains(error);
         assertThat(JSON.readTree(shared.send("GET /v1/cluster", "").body()).get("agents"))
                 .isEqualTo(shared.startupLine.get("agents"));
@@ -216,21 +215,17 @@ final class ClusterCommandIT {
         return JSON.readTree(response.body()).path("error").asText();
     }
 
-    /**
-     * Gives an ordinary agent everything that an agent of a test cluster gets, except its parent.
-     */
+    /** Gives an ordinary agent everything that an agent of a test cluster gets, except its parent. */
     @Test
-    void ordinaryAgentIgnoresDropListAndTestCommands(@TempDir Path agentDirectory)
-            throws Exception {
+    void ordinaryAgentIgnoresDropListAndTestCommands(@TempDir Path agentDirectory) throws Exception {
         String variable = shared.process.pid() + ":" + agentDirectory;
         try (var peer = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-                AgentProcess agent =
-                        AgentProcess.agent()
-                                .environment(AgentDirectory.VARIABLE, variable)
-                                .with("retry_join", List.of("127.0.0.1:" + peer.getLocalPort()))
-                                .with("server", false)
-                                .without("bootstrap_expect")
-                                .prepare()) {
+                AgentProcess agent = AgentProcess.agent()
+                        .environment(AgentDirectory.VARIABLE, variable)
+                        .with("retry_join", List.of("127.0.0.1:" + peer.getLocalPort()))
+                        .with("server", false)
+                        .without("bootstrap_expect")
+                        .prepare()) {
             new DropList(agentDirectory).set(peer.getLocalPort(), true);
             try (var commands = agent.spawn().outputWriter()) {
                 commands.write("response PING \n");
@@ -254,9 +249,9 @@ final class ClusterCommandIT {
     }
 
     /**
-     * Verifies that {@code registry test-cluster} cleans up after SIGKILL in two cases. In the
-     * first case, the parent process is killed while the command's standard input stays open. In
-     * the second case, the {@code test-cluster} process itself is killed.
+     * Verifies that {@code registry test-cluster} cleans up after SIGKILL in two cases. In the first case, the parent
+     * process is killed while the command's standard input stays open. In the second case, the {@code test-cluster}
+     * process itself is killed.
      */
     @Test
     void listensOnLoopbackAndCleansUpAfterSigkill() throws Exception {
@@ -265,12 +260,13 @@ final class ClusterCommandIT {
         try (Cluster killed = Cluster.start("exec \"$@\"")) {
             for (Cluster cluster : List.of(orphan, killed)) {
                 for (String listener : List.of("/control", "/agents/s1/http")) {
-                    assertThatThrownBy(() ->
-                                    new Socket(OTHER_ADDRESS, cluster.uri(listener).getPort()))
+                    assertThatThrownBy(() -> new Socket(
+                                    OTHER_ADDRESS, cluster.uri(listener).getPort()))
                             .isInstanceOf(ConnectException.class);
                 }
                 ProcessHandle agent = cluster.agent();
-                assertThat(cluster.send("POST /v1/freeze", "{\"agents\": [\"s1\"]}").isOk())
+                assertThat(cluster.send("POST /v1/freeze", "{\"agents\": [\"s1\"]}")
+                                .isOk())
                         .isTrue();
                 cluster.process.toHandle().destroyForcibly();
                 cluster.awaitCleanup(agent);
@@ -283,19 +279,14 @@ final class ClusterCommandIT {
     @Test
     @RequiresPrograms("python3")
     void documentedPythonExamplePasses() throws Exception {
-        Matcher example =
-                Pattern.compile("(?ms)^```python\n(.*?)^```$")
-                        .matcher(Files.readString(Path.of("../docs/guides/testing.md")));
+        Matcher example = Pattern.compile("(?ms)^```python\n(.*?)^```$")
+                .matcher(Files.readString(Path.of("../docs/guides/testing.md")));
         assertThat(example.find()).isTrue();
         Files.writeString(directory.resolve("test_example.py"), example.group(1));
-        Launcher.Result result =
-                Launcher.run(
-                        List.of(
-                                "sh",
-                                "-c",
-                                "cd " + directory + " && python3 -m unittest test_example"),
-                        Map.of("PATH", Launcher.home() + "/bin:" + System.getenv("PATH")),
-                        "");
+        Launcher.Result result = Launcher.run(
+                List.of("sh", "-c", "cd " + directory + " && python3 -m unittest test_example"),
+                Map.of("PATH", Launcher.home() + "/bin:" + System.getenv("PATH")),
+                "");
         assertThat(result.exit()).as(result.all()).isZero();
     }
 }

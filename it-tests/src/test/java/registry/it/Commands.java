@@ -14,9 +14,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Runs {@code registry} commands sequentially in one JVM that has the packaged classes on its class
- * path. Each input line is a JSON array {@code [arguments, environment, stdin]}, and each output
- * line is a JSON array {@code [exit code, stdout, stderr]}.
+ * Runs {@code registry} commands sequentially in one JVM that has the packaged classes on its class path. Each input
+ * line is a JSON array {@code [arguments, environment, stdin]}, and each output line is a JSON array {@code [exit code,
+ * stdout, stderr]}.
  */
 final class Commands {
     private Commands() {}
@@ -35,25 +35,17 @@ final class Commands {
             JsonNode command = json.readTree(line);
             var out = new ByteArrayOutputStream();
             var err = new ByteArrayOutputStream();
-            Object streams =
-                    terminal.newInstance(
-                            new ByteArrayInputStream(
-                                    command.get(2).asText().getBytes(StandardCharsets.UTF_8)),
-                            new PrintStream(out, true, StandardCharsets.UTF_8),
-                            new PrintStream(err, true, StandardCharsets.UTF_8),
-                            json.convertValue(command.get(1), Map.class),
-                            /* isOutTty */ false,
-                            /* isErrTty */ false);
+            Object streams = terminal.newInstance(
+                    new ByteArrayInputStream(command.get(2).asText().getBytes(StandardCharsets.UTF_8)),
+                    new PrintStream(out, true, StandardCharsets.UTF_8),
+                    new PrintStream(err, true, StandardCharsets.UTF_8),
+                    json.convertValue(command.get(1), Map.class),
+                    /* isOutTty */ false,
+                    /* isErrTty */ false);
             Object exit =
-                    run.invoke(
-                            program.newInstance(streams, "consul"),
-                            json.convertValue(command.get(0), List.class));
-            System.out.println(
-                    json.writeValueAsString(
-                            List.of(
-                                    exit,
-                                    out.toString(StandardCharsets.UTF_8),
-                                    err.toString(StandardCharsets.UTF_8))));
+                    run.invoke(program.newInstance(streams, "consul"), json.convertValue(command.get(0), List.class));
+            System.out.println(json.writeValueAsString(
+                    List.of(exit, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8))));
         }
     }
 }

@@ -28,59 +28,56 @@ import registry.common.harness.CleanupReaper;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Replays several hundred calls that were recorded from Consul 1.9.8, and compares the registry's
- * responses with Consul's. The comparison covers the status, headers, structure, values and index
- * changes. The calls run once, in order, and each is reported as a separate test.
+ * Replays several hundred calls that were recorded from Consul 1.9.8, and compares the registry's responses with
+ * Consul's. The comparison covers the status, headers, structure, values and index changes. The calls run once, in
+ * order, and each is reported as a separate test.
  *
- * <p>A call may differ from Consul only if {@code allow.txt} lists it. To keep that file up to
- * date, a listed call also fails if it no longer differs. A call that is listed as {@code lags}
- * passes either way, because its differences depend on timing.
+ * <p>A call may differ from Consul only if {@code allow.txt} lists it. To keep that file up to date, a listed call also
+ * fails if it no longer differs. A call that is listed as {@code lags} passes either way, because its differences
+ * depend on timing.
  */
 @Execution(ExecutionMode.CONCURRENT)
 @RequiresPrograms("python3")
 final class ConformanceIT {
     private static final Path DATA = Path.of("src/test/resources/conformance").toAbsolutePath();
-    private static final List<String> GROUPS =
-            List.of(
-                    "http",
-                    "status",
-                    "agent_self",
-                    "agent_service",
-                    "agent_check",
-                    "catalog",
-                    "health",
-                    "kv",
-                    "event",
-                    "query",
-                    "blocking",
-                    "session",
-                    "txn",
-                    "acl_off",
-                    "acl",
-                    "dns",
-                    "cli");
+    private static final List<String> GROUPS = List.of(
+            "http",
+            "status",
+            "agent_self",
+            "agent_service",
+            "agent_check",
+            "catalog",
+            "health",
+            "kv",
+            "event",
+            "query",
+            "blocking",
+            "session",
+            "txn",
+            "acl_off",
+            "acl",
+            "dns",
+            "cli");
 
     /** The address of each agent in the cross-datacenter tests, keyed by node name. */
-    private static final Map<String, String> DATACENTERS =
-            Map.of(
-                    "dc1-s1", "127.0.41.1",
-                    "dc1-s2", "127.0.41.2",
-                    "dc1-s3", "127.0.41.3",
-                    "dc1-c1", "127.0.41.101",
-                    "dc1-c2", "127.0.41.102",
-                    "dc2-s1", "127.0.42.1",
-                    "dc2-c1", "127.0.42.101",
-                    "dc3-s1", "127.0.43.1");
+    private static final Map<String, String> DATACENTERS = Map.of(
+            "dc1-s1", "127.0.41.1",
+            "dc1-s2", "127.0.41.2",
+            "dc1-s3", "127.0.41.3",
+            "dc1-c1", "127.0.41.101",
+            "dc1-c2", "127.0.41.102",
+            "dc2-s1", "127.0.42.1",
+            "dc2-c1", "127.0.42.101",
+            "dc3-s1", "127.0.43.1");
 
     private static final Duration SCRIPT_TIMEOUT = Duration.ofMinutes(10);
 
     /**
-     * A pattern that matches the differences caused by extra fields that Consul 1.9.8 does not
-     * return. These differences are ignored. {@code Since} is specific to the registry, and the
-     * other fields come from later Consul versions.
+     * A pattern that matches the differences caused by extra fields that Consul 1.9.8 does not return. These
+     * differences are ignored. {@code Since} is specific to the registry, and the other fields come from later Consul
+     * versions.
      */
-    private static final Pattern ADDED_FIELDS =
-            Pattern.compile("\\.(Since|consul-version|SecretID): unexpected \\(");
+    private static final Pattern ADDED_FIELDS = Pattern.compile("\\.(Since|consul-version|SecretID): unexpected \\(");
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -95,8 +92,8 @@ final class ConformanceIT {
     private enum Via {
         HTTP,
         /**
-         * The requests go through a client agent that is connected to a single server. This route
-         * also replays the blocking queries, which take twenty seconds.
+         * The requests go through a client agent that is connected to a single server. This route also replays the
+         * blocking queries, which take twenty seconds.
          */
         CLIENT,
         HTTPS,
@@ -105,21 +102,22 @@ final class ConformanceIT {
         WAN;
 
         /**
-         * Returns the groups of calls to replay on this route. The HTTPS and Unix socket routes
-         * skip the DNS, CLI and ACL calls, which the plain HTTP route already covers.
+         * Returns the groups of calls to replay on this route. The HTTPS and Unix socket routes skip the DNS, CLI and
+         * ACL calls, which the plain HTTP route already covers.
          */
         List<String> groups() {
             return switch (this) {
-                case HTTP -> GROUPS.stream().filter(group -> !group.equals("blocking")).toList();
+                case HTTP ->
+                    GROUPS.stream().filter(group -> !group.equals("blocking")).toList();
                 case CLIENT -> List.of("blocking", "kv", "query", "session", "txn");
                 case HTTPS, UNIX ->
-                        GROUPS.stream()
-                                .filter(group -> !List.of("dns", "cli", "acl").contains(group))
-                                .toList();
+                    GROUPS.stream()
+                            .filter(group -> !List.of("dns", "cli", "acl").contains(group))
+                            .toList();
                 case WAN ->
-                        Stream.of("read", "block", "write", "query", "agent", "dns", "cli")
-                                .map(group -> "wan_" + group)
-                                .toList();
+                    Stream.of("read", "block", "write", "query", "agent", "dns", "cli")
+                            .map(group -> "wan_" + group)
+                            .toList();
             };
         }
     }
@@ -131,8 +129,7 @@ final class ConformanceIT {
     }
 
     @TestFactory
-    Stream<DynamicContainer> matchesConsulThroughClientAgent(@TempDir Path directory)
-            throws Exception {
+    Stream<DynamicContainer> matchesConsulThroughClientAgent(@TempDir Path directory) throws Exception {
         return conformanceTests(directory, Via.CLIENT);
     }
 
@@ -150,39 +147,29 @@ final class ConformanceIT {
 
     @Tag("soak")
     @TestFactory
-    Stream<DynamicContainer> matchesConsulAcrossDatacenters(@TempDir Path directory)
-            throws Exception {
+    Stream<DynamicContainer> matchesConsulAcrossDatacenters(@TempDir Path directory) throws Exception {
         return conformanceTests(directory, Via.WAN);
     }
 
-    private static Stream<DynamicContainer> conformanceTests(Path directory, Via via)
-            throws Exception {
-        Map<String, AllowedDifference> allowed =
-                new TreeMap<>(AllowedDifference.read(DATA.resolve("allow.txt")));
+    private static Stream<DynamicContainer> conformanceTests(Path directory, Via via) throws Exception {
+        Map<String, AllowedDifference> allowed = new TreeMap<>(AllowedDifference.read(DATA.resolve("allow.txt")));
         allowed.keySet().removeIf(call -> !via.groups().contains(call.split("#")[0]));
         Path responses = Files.createDirectory(directory.resolve("answers"));
         replay(responses, via);
         List<Call> calls = compare(responses, via);
         assertThat(calls).as("replayed calls").hasSizeGreaterThan(20);
         report(calls, allowed, via);
-        assertThat(calls)
-                .as("calls listed in allow.txt")
-                .extracting(Call::id)
-                .containsAll(allowed.keySet());
+        assertThat(calls).as("calls listed in allow.txt").extracting(Call::id).containsAll(allowed.keySet());
         var byGroup = new LinkedHashMap<String, List<Call>>();
-        calls.forEach(call ->
-                byGroup.computeIfAbsent(call.group(), group -> new ArrayList<>()).add(call));
+        calls.forEach(call -> byGroup.computeIfAbsent(call.group(), group -> new ArrayList<>())
+                .add(call));
         return byGroup.entrySet().stream()
-                .map(group ->
-                        DynamicContainer.dynamicContainer(
-                                group.getKey(),
-                                group.getValue().stream()
-                                        .map(call -> asTest(call, allowed.get(call.id())))));
+                .map(group -> DynamicContainer.dynamicContainer(
+                        group.getKey(), group.getValue().stream().map(call -> asTest(call, allowed.get(call.id())))));
     }
 
     /**
-     * Replays the calls against a new agent that is configured like the recorded Consul agent, and
-     * saves the responses.
+     * Replays the calls against a new agent that is configured like the recorded Consul agent, and saves the responses.
      */
     private static void replay(Path responses, Via via) throws Exception {
         Path directory = responses.getParent();
@@ -196,35 +183,28 @@ final class ConformanceIT {
         // Choose ports from the range that Consul used during the recording. When responses are
         // compared, any two numbers in this range count as equal.
         int[] ports = Ports.freeBetween(28_000, 29_999, 11);
-        var setup =
-                AgentProcess.agent()
-                        .with("node_id", "11111111-2222-3333-4444-555555555501")
-                        .with("datacenter", "dc1")
-                        .with("disable_update_check", true)
-                        .with("log_level", "warn")
-                        .with("performance", Map.of("raft_multiplier", 1))
-                        .with(
-                                "http_config",
-                                Map.of(
-                                        "response_headers",
-                                        Map.of("Access-Control-Allow-Origin", "*")))
-                        .with("enable_script_checks", true)
-                        .with("check_update_interval", "0s")
-                        .ports(Arrays.copyOf(ports, 5));
+        var setup = AgentProcess.agent()
+                .with("node_id", "11111111-2222-3333-4444-555555555501")
+                .with("datacenter", "dc1")
+                .with("disable_update_check", true)
+                .with("log_level", "warn")
+                .with("performance", Map.of("raft_multiplier", 1))
+                .with("http_config", Map.of("response_headers", Map.of("Access-Control-Allow-Origin", "*")))
+                .with("enable_script_checks", true)
+                .with("check_update_interval", "0s")
+                .ports(Arrays.copyOf(ports, 5));
         AgentProcess.Builder other = aclAgent(Arrays.copyOfRange(ports, 6, 11));
         Path socket = directory.resolve("s");
-        Map<String, String> variables =
-                Map.of(
-                        "CLASSPATH",
-                        Launcher.home().resolve("lib/registry-cli.jar")
-                                + ":"
-                                + Path.of("target/test-classes").toAbsolutePath());
-        String address =
-                switch (via) {
-                    case HTTPS -> "https://127.0.0.1:" + ports[5];
-                    case UNIX -> "unix://" + socket;
-                    default -> "http://127.0.0.1:" + ports[0];
-                };
+        Map<String, String> variables = Map.of(
+                "CLASSPATH",
+                Launcher.home().resolve("lib/registry-cli.jar")
+                        + ":"
+                        + Path.of("target/test-classes").toAbsolutePath());
+        String address = switch (via) {
+            case HTTPS -> "https://127.0.0.1:" + ports[5];
+            case UNIX -> "unix://" + socket;
+            default -> "http://127.0.0.1:" + ports[0];
+        };
         if (via == Via.HTTPS) {
             Certificates certificates = Certificates.in(directory);
             certificates.addTo(setup).arguments("-https-port=" + ports[5]);
@@ -239,32 +219,28 @@ final class ConformanceIT {
         }
         try (AgentProcess second = other.start();
                 AgentProcess agent = setup.start()) {
-            String output =
-                    python(
-                            directory,
-                            variables,
-                            0,
-                            "capture.py",
-                            "run",
-                            "--http",
-                            address,
-                            "--dns",
-                            "127.0.0.1:" + ports[1],
-                            "--acl-http",
-                            second.client().agent().toString(),
-                            "--acl-token",
-                            "root",
-                            "--bin",
-                            consul.toString(),
-                            // Without a JVM, each command runs as a process of its own.
-                            "--java="
-                                    + (Launcher.isJvm()
-                                            ? System.getProperty("java.home") + "/bin/java"
-                                            : ""),
-                            "--out",
-                            responses.toString(),
-                            "--only",
-                            String.join(",", via.groups()));
+            String output = python(
+                    directory,
+                    variables,
+                    0,
+                    "capture.py",
+                    "run",
+                    "--http",
+                    address,
+                    "--dns",
+                    "127.0.0.1:" + ports[1],
+                    "--acl-http",
+                    second.client().agent().toString(),
+                    "--acl-token",
+                    "root",
+                    "--bin",
+                    consul.toString(),
+                    // Without a JVM, each command runs as a process of its own.
+                    "--java=" + (Launcher.isJvm() ? System.getProperty("java.home") + "/bin/java" : ""),
+                    "--out",
+                    responses.toString(),
+                    "--only",
+                    String.join(",", via.groups()));
             assertThat(agent.isAlive())
                     .as("agent is still running after the calls\n%s\n%s", output, agent.logTail())
                     .isTrue();
@@ -273,11 +249,10 @@ final class ConformanceIT {
     }
 
     /**
-     * Starts three datacenters and replays the cross-datacenter calls against them. The agents have
-     * the same names and addresses as the Consul agents in the recording.
+     * Starts three datacenters and replays the cross-datacenter calls against them. The agents have the same names and
+     * addresses as the Consul agents in the recording.
      */
-    private static void replayAcrossDatacenters(Path directory, Path consul, Path responses)
-            throws Exception {
+    private static void replayAcrossDatacenters(Path directory, Path consul, Path responses) throws Exception {
         var agents = new ArrayList<AgentProcess>();
         try {
             DATACENTERS.forEach((name, address) -> agents.add(agent(name, address)));
@@ -294,41 +269,31 @@ final class ConformanceIT {
     private static AgentProcess agent(String name, String address) {
         String datacenter = name.substring(0, 3);
         boolean isServer = name.charAt(4) == 's';
-        List<String> localServers =
-                DATACENTERS.keySet().stream()
-                        .filter(other -> other.startsWith(datacenter + "-s"))
-                        .map(DATACENTERS::get)
-                        .toList();
-        var setup =
-                AgentProcess.agent()
-                        .reachedAt(address, 37_500)
-                        .ports(37_500, 37_600, 37_301, 37_300, 37_302)
-                        .with("node_name", name)
-                        .with(
-                                "node_id",
-                                "%c0000000-0000-4000-8000-0000000000%c%c"
-                                        .formatted(
-                                                name.charAt(2),
-                                                isServer ? '0' : 'c',
-                                                name.charAt(5)))
-                        .with("datacenter", datacenter)
-                        .with("server", isServer)
-                        .with("bind_addr", address)
-                        .with("client_addr", address)
-                        .with("retry_join", localServers)
-                        .with("translate_wan_addrs", name.equals("dc1-c2"));
+        List<String> localServers = DATACENTERS.keySet().stream()
+                .filter(other -> other.startsWith(datacenter + "-s"))
+                .map(DATACENTERS::get)
+                .toList();
+        var setup = AgentProcess.agent()
+                .reachedAt(address, 37_500)
+                .ports(37_500, 37_600, 37_301, 37_300, 37_302)
+                .with("node_name", name)
+                .with(
+                        "node_id",
+                        "%c0000000-0000-4000-8000-0000000000%c%c"
+                                .formatted(name.charAt(2), isServer ? '0' : 'c', name.charAt(5)))
+                .with("datacenter", datacenter)
+                .with("server", isServer)
+                .with("bind_addr", address)
+                .with("client_addr", address)
+                .with("retry_join", localServers)
+                .with("translate_wan_addrs", name.equals("dc1-c2"));
         if (isServer) {
             // The address 127.0.43.200 belongs to a proxy that datacenters.py runs. The proxy
             // forwards to the server of dc3 and adds latency.
             setup.with("bootstrap_expect", localServers.size())
                     .with(
                             "retry_join_wan",
-                            List.of(
-                                    "127.0.41.1",
-                                    "127.0.41.2",
-                                    "127.0.41.3",
-                                    "127.0.42.1",
-                                    "127.0.43.200"));
+                            List.of("127.0.41.1", "127.0.41.2", "127.0.41.3", "127.0.42.1", "127.0.43.200"));
         } else {
             setup.without("bootstrap_expect");
         }
@@ -341,81 +306,71 @@ final class ConformanceIT {
                 .with("node_name", "n1acl")
                 .with("node_id", "11111111-2222-3333-4444-555555555502")
                 .denyByDefault("initial_management", "root")
-                .with(
-                        "http_config",
-                        Map.of("response_headers", Map.of("Access-Control-Allow-Origin", "*")))
+                .with("http_config", Map.of("response_headers", Map.of("Access-Control-Allow-Origin", "*")))
                 .ports(ports);
     }
 
     private static List<Call> compare(Path responses, Via via) throws Exception {
-        String lines =
-                python(
-                        responses.getParent(),
-                        Map.of(),
-                        1,
-                        "capture.py",
-                        "diff",
-                        DATA.resolve("captures").toString(),
-                        responses.toString(),
-                        "--json",
-                        "--only",
-                        String.join(",", via.groups()));
+        String lines = python(
+                responses.getParent(),
+                Map.of(),
+                1,
+                "capture.py",
+                "diff",
+                DATA.resolve("captures").toString(),
+                responses.toString(),
+                "--json",
+                "--only",
+                String.join(",", via.groups()));
         var calls = new ArrayList<Call>();
         for (String line : lines.lines().filter(each -> each.startsWith("{")).toList()) {
             JsonNode call = JSON.readTree(line);
             var differences = new ArrayList<String>();
             call.get("differences").forEach(difference -> differences.add(difference.asText()));
             differences.removeIf(difference -> ADDED_FIELDS.matcher(difference).find());
-            calls.add(
-                    new Call(
-                            call.get("group").asText(),
-                            call.get("number").asInt(),
-                            call.get("title").asText(),
-                            List.copyOf(differences)));
+            calls.add(new Call(
+                    call.get("group").asText(),
+                    call.get("number").asInt(),
+                    call.get("title").asText(),
+                    List.copyOf(differences)));
         }
         return calls;
     }
 
     private static DynamicTest asTest(Call call, AllowedDifference allowed) {
-        return DynamicTest.dynamicTest(
-                call.id() + " " + call.title(),
-                () -> {
-                    if (allowed == null) {
-                        assertThat(call.differences())
-                                .as(
-                                        "%s %s: differences from Consul (expected != ours)",
-                                        call.id(), call.title())
-                                .isEmpty();
-                    } else if (allowed.kind() != AllowedDifference.Kind.LAGS) {
-                        assertThat(call.differences())
-                                .as(
-                                        "allow.txt lists %s (%s), but it no longer differs: remove the line",
-                                        call.id(), allowed.reason())
-                                .isNotEmpty();
-                    }
-                });
+        return DynamicTest.dynamicTest(call.id() + " " + call.title(), () -> {
+            if (allowed == null) {
+                assertThat(call.differences())
+                        .as("%s %s: differences from Consul (expected != ours)", call.id(), call.title())
+                        .isEmpty();
+            } else if (allowed.kind() != AllowedDifference.Kind.LAGS) {
+                assertThat(call.differences())
+                        .as(
+                                "allow.txt lists %s (%s), but it no longer differs: remove the line",
+                                call.id(), allowed.reason())
+                        .isNotEmpty();
+            }
+        });
     }
 
     /**
-     * Prints, for each group of calls, how many calls match and how many have an unexpected
-     * difference. Calls with an allowed difference are counted by the kind of difference.
+     * Prints, for each group of calls, how many calls match and how many have an unexpected difference. Calls with an
+     * allowed difference are counted by the kind of difference.
      */
-    private static void report(List<Call> calls, Map<String, AllowedDifference> allowed, Via via)
-            throws IOException {
+    private static void report(List<Call> calls, Map<String, AllowedDifference> allowed, Via via) throws IOException {
         var counts = new LinkedHashMap<String, Map<String, Integer>>();
         var text = new StringBuilder();
         for (Call call : calls) {
             AllowedDifference reason = allowed.get(call.id());
-            String column =
-                    call.differences().isEmpty()
-                            ? "equal"
-                            : reason == null ? "DIFFER" : reason.kind().toString();
-            counts.computeIfAbsent(call.group(), group -> new TreeMap<>())
-                    .merge(column, 1, Integer::sum);
+            String column = call.differences().isEmpty()
+                    ? "equal"
+                    : reason == null ? "DIFFER" : reason.kind().toString();
+            counts.computeIfAbsent(call.group(), group -> new TreeMap<>()).merge(column, 1, Integer::sum);
             counts.computeIfAbsent("all", group -> new TreeMap<>()).merge(column, 1, Integer::sum);
             if (column.equals("DIFFER")) {
                 text.append(call.id()).append(' ').append(call.title()).append('\n');
-                call.differences().forEach(line -> text.append("      ").append(line).append('\n'));
+                call.differences()
+                        .forEach(line -> text.append("      ").append(line).append('\n'));
             }
         }
         Map<String, Integer> all = counts.remove("all");
@@ -424,27 +379,21 @@ final class ConformanceIT {
         counts.forEach((group, row) -> table.append(String.format("  %-14s %s%n", group, row)));
         System.out.print(table);
         Files.writeString(
-                Path.of("target/conformance-" + via + ".txt"), table.append('\n').append(text));
+                Path.of("target/conformance-" + via + ".txt"),
+                table.append('\n').append(text));
     }
 
     /**
-     * Runs a Python script from the {@code conformance} directory and returns its output. Fails if
-     * the exit code exceeds {@code maxExitCode}.
+     * Runs a Python script from the {@code conformance} directory and returns its output. Fails if the exit code
+     * exceeds {@code maxExitCode}.
      */
     static String python(
-            Path directory,
-            Map<String, String> variables,
-            int maxExitCode,
-            String script,
-            String... arguments)
+            Path directory, Map<String, String> variables, int maxExitCode, String script, String... arguments)
             throws Exception {
         var command = new ArrayList<>(List.of("python3", DATA.resolve(script).toString()));
         command.addAll(List.of(arguments));
         Path output = Files.createTempFile(directory, "capture", ".out");
-        var builder =
-                new ProcessBuilder(command)
-                        .redirectErrorStream(true)
-                        .redirectOutput(output.toFile());
+        var builder = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(output.toFile());
         builder.environment().putAll(variables);
         Launcher.addJavaOptions(builder);
         Process process = builder.start();

@@ -26,19 +26,17 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.api.HealthCheck;
 
 /**
- * Tests that a node with a damaged database recovers all of its state from the rest of the cluster.
- * Also tests the manual recovery of a single server.
+ * Tests that a node with a damaged database recovers all of its state from the rest of the cluster. Also tests the
+ * manual recovery of a single server.
  */
 @ExtendWith(NodeLogs.class)
 final class DamagedDatabaseIT {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
     private static final ObjectMapper JSON = new ObjectMapper();
-    private static final String SERVICE =
-            """
+    private static final String SERVICE = """
             {"Name": "kept", "Check": {"Args": ["true"], "Interval": "1h", "Status": "passing"}}\
             """;
-    private static final String FAILING_SERVICE =
-            """
+    private static final String FAILING_SERVICE = """
             {"Name": "failed", "Check": {"CheckID": "beat", "TTL": "24h", "Status": "passing"}}\
             """;
 
@@ -92,9 +90,8 @@ final class DamagedDatabaseIT {
     }
 
     /**
-     * Damages the databases of all servers, and verifies that the servers wait for a leader instead
-     * of replacing their databases. Then undoes the damage on two servers, and verifies that all
-     * servers have the data again.
+     * Damages the databases of all servers, and verifies that the servers wait for a leader instead of replacing their
+     * databases. Then undoes the damage on two servers, and verifies that all servers have the data again.
      */
     private static void assertNoDataLossWhenAllServersAreDamaged(Cluster cluster) throws Exception {
         List<Node> servers = cluster.servers();
@@ -104,12 +101,10 @@ final class DamagedDatabaseIT {
             Files.move(currentFile(server), currentFile(server).resolveSibling("away"));
             int before = server.agent().log().length();
             server.spawn();
-            await().until(() ->
-                    server.agent()
-                            .log()
-                            .substring(before)
-                            .contains(
-                                    "waiting for a leader before replacing the damaged database"));
+            await().until(() -> server.agent()
+                    .log()
+                    .substring(before)
+                    .contains("waiting for a leader before replacing the damaged database"));
         }
         cluster.kill(servers);
         for (Node server : servers.subList(0, 2)) {
@@ -141,10 +136,11 @@ final class DamagedDatabaseIT {
         }
     }
 
-    private static void damageAndAssertRecovery(Cluster cluster, Node victim, Damage damage)
-            throws Exception {
-        Node witness =
-                cluster.servers().stream().filter(node -> node != victim).findFirst().orElseThrow();
+    private static void damageAndAssertRecovery(Cluster cluster, Node victim, Damage damage) throws Exception {
+        Node witness = cluster.servers().stream()
+                .filter(node -> node != victim)
+                .findFirst()
+                .orElseThrow();
         put(victim, "/v1/agent/service/register", SERVICE);
         put(victim, "/v1/agent/service/register", FAILING_SERVICE);
         put(victim, "/v1/agent/check/fail/beat", "");
@@ -173,22 +169,23 @@ final class DamagedDatabaseIT {
             await().untilAsserted(() ->
                     assertThat(load.missing()).as("%s on %s", damage, victim).isEmpty());
             background.assertUnaffected();
-            assertThat(JSON.readTree(text(victim, "/v1/agent/checks")).at("/beat/Status").asText())
+            assertThat(JSON.readTree(text(victim, "/v1/agent/checks"))
+                            .at("/beat/Status")
+                            .asText())
                     .isEqualTo("critical");
             if (damage != Damage.MANIFEST_CUT) {
                 // A truncated manifest may still be usable, so the agent does not always repair the
                 // database in that case.
-                await().untilAsserted(() ->
-                        assertThat(victim.agent().log()).contains("replaced damaged database"));
+                await().untilAsserted(() -> assertThat(victim.agent().log()).contains("replaced damaged database"));
                 assertThat(text(victim, "/v1/agent/checks")).contains("database was repaired");
             }
         }
     }
 
     /**
-     * A client that continuously writes keys through an undamaged server. After each write, it also
-     * verifies that this server still reports the damaged node's check as passing. If the recovery
-     * is so slow that the node fails, the result is briefly reported as outdated instead.
+     * A client that continuously writes keys through an undamaged server. After each write, it also verifies that this
+     * server still reports the damaged node's check as passing. If the recovery is so slow that the node fails, the
+     * result is briefly reported as outdated instead.
      */
     private static final class BackgroundClient implements AutoCloseable {
         private final Node node;
@@ -207,7 +204,9 @@ final class DamagedDatabaseIT {
                 try {
                     int next = acknowledged.get() + 1;
                     byte[] value = Integer.toString(next).getBytes(UTF_8);
-                    if (node.client().put("/v1/kv/others/" + next, value, REQUEST_TIMEOUT).isOk()) {
+                    if (node.client()
+                            .put("/v1/kv/others/" + next, value, REQUEST_TIMEOUT)
+                            .isOk()) {
                         acknowledged.set(next);
                     }
                     var checks = node.client().get("/v1/health/checks/kept", REQUEST_TIMEOUT);
@@ -242,12 +241,13 @@ final class DamagedDatabaseIT {
     }
 
     /**
-     * Verifies that a single server with a damaged database logs recovery commands, and that
-     * following these commands restores its data.
+     * Verifies that a single server with a damaged database logs recovery commands, and that following these commands
+     * restores its data.
      */
     @Test
     void singleServerLogsWorkingRecoveryCommands(@TempDir Path dir) throws Exception {
-        try (AgentProcess agent = AgentProcess.agent().dataDir(dir.resolve("data")).start()) {
+        try (AgentProcess agent =
+                AgentProcess.agent().dataDir(dir.resolve("data")).start()) {
             for (int i = 0; i < 10; i++) {
                 agent.client().put("/v1/kv/key" + i, new byte[50_000], REQUEST_TIMEOUT);
             }
@@ -259,8 +259,7 @@ final class DamagedDatabaseIT {
                 assertThat(agent.awaitExit(WAIT_TIMEOUT)).isEqualTo(1);
             }
             assertThat(agent.log()).contains("CURRENT\" is missing", "nothing was changed");
-            Matcher commands =
-                    Pattern.compile("run \"(mv|registry) ([^\"]*)\"").matcher(agent.log());
+            Matcher commands = Pattern.compile("run \"(mv|registry) ([^\"]*)\"").matcher(agent.log());
             assertThat(commands.find()).as(agent.logTail()).isTrue();
             String[] move = commands.group(2).split(" ");
             Files.move(Path.of(move[0]), Path.of(move[1]));
@@ -275,7 +274,9 @@ final class DamagedDatabaseIT {
 
     private static void put(Node node, String path, String body) throws Exception {
         await().ignoreExceptions()
-                .until(() -> node.client().put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT).isOk());
+                .until(() -> node.client()
+                        .put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT)
+                        .isOk());
     }
 
     private static String text(Node node, String path) throws IOException, InterruptedException {

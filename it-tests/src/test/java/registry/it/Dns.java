@@ -24,8 +24,7 @@ public final class Dns {
     private Dns() {}
 
     /**
-     * Queries the DNS server on the given loopback port. Returns each A record of the name as
-     * {@code "ADDRESS TTL"}.
+     * Queries the DNS server on the given loopback port. Returns each A record of the name as {@code "ADDRESS TTL"}.
      */
     static List<String> addresses(int port, String name) throws IOException {
         try (var socket = new DatagramSocket()) {
@@ -37,15 +36,13 @@ public final class Dns {
     }
 
     /**
-     * Returns the A records of a name, or an empty list for NXDOMAIN. The query uses EDNS, so
-     * {@code udp_answer_limit} does not apply.
+     * Returns the A records of a name, or an empty list for NXDOMAIN. The query uses EDNS, so {@code udp_answer_limit}
+     * does not apply.
      *
      * @param socket a socket that is connected to the DNS server
-     * @throws IOException if the query times out, or if the response code is neither NOERROR nor
-     *     NXDOMAIN
+     * @throws IOException if the query times out, or if the response code is neither NOERROR nor NXDOMAIN
      */
-    public static List<ARecord> lookup(DatagramSocket socket, String name, Duration timeout)
-            throws IOException {
+    public static List<ARecord> lookup(DatagramSocket socket, String name, Duration timeout) throws IOException {
         var query = new ByteArrayOutputStream();
         var out = new DataOutputStream(query);
         out.write(new byte[] {0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1});

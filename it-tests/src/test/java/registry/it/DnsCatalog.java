@@ -45,8 +45,7 @@ final class DnsCatalog {
     /** The node and service addresses of an instance. Either can be empty. */
     private record Addresses(String node, String service) {}
 
-    record Instance(
-            String node, String nodeAddress, String address, int port, List<String> tags, String status) {
+    record Instance(String node, String nodeAddress, String address, int port, List<String> tags, String status) {
         /** Returns the address that the answer for a name should use. The name has no trailing dot. */
         String addressFor(String name) {
             return address.isEmpty() || address.equals(name) ? nodeAddress : address;
@@ -106,12 +105,13 @@ final class DnsCatalog {
                         // Without this field, the catalog rejects a node that has no address.
                         "SkipNodeUpdate", true,
                         "NodeMeta", service.nodeMeta(),
-                        "Service", Map.of(
-                                "Service", name,
-                                "Address", each.address(),
-                                "Port", each.port(),
-                                "Tags", each.tags(),
-                                "Weights", Map.of("Passing", 5, "Warning", 2)),
+                        "Service",
+                                Map.of(
+                                        "Service", name,
+                                        "Address", each.address(),
+                                        "Port", each.port(),
+                                        "Tags", each.tags(),
+                                        "Weights", Map.of("Passing", 5, "Warning", 2)),
                         "Check", Map.of("Name", name, "ServiceID", name, "Status", each.status()));
                 agent.put("/v1/catalog/register", Json.write(registration));
             }
@@ -141,7 +141,8 @@ final class DnsCatalog {
         for (int node = 0; node < addresses().size(); node++) {
             for (int service = 0; service < addresses("").size(); service++) {
                 String name = "single" + services.size();
-                var combination = new Addresses(addresses().get(node), addresses(name).get(service));
+                var combination =
+                        new Addresses(addresses().get(node), addresses(name).get(service));
                 add(name, 1, _ -> combination);
             }
         }
@@ -162,12 +163,17 @@ final class DnsCatalog {
         add("hosts6", random.nextInt(20, 150), _ -> new Addresses(ipv6(), ""));
         add("containers", random.nextInt(20, 150), _ -> new Addresses(ipv4(), ipv4()));
         // The IP addresses keep the A and AAAA answers from being one of many CNAME records.
-        add("names", random.nextInt(20, 60), i ->
-                new Addresses(i == 0 ? ipv4() : ipv6(), i < 2 ? "" : "hosts-node-%03d.node.consul".formatted(i)));
+        add(
+                "names",
+                random.nextInt(20, 60),
+                i -> new Addresses(i == 0 ? ipv4() : ipv6(), i < 2 ? "" : "hosts-node-%03d.node.consul".formatted(i)));
         // Own names are left out, because Consul resolves them for every instance at every step of a chain.
-        add("varied", 30, _ -> new Addresses(
-                pick(List.of(ipv4(), ipv6())),
-                pick(List.of("", "", ipv4(), ipv6(), "both.service.consul", "four.service.example"))));
+        add(
+                "varied",
+                30,
+                _ -> new Addresses(
+                        pick(List.of(ipv4(), ipv6())),
+                        pick(List.of("", "", ipv4(), ipv6(), "both.service.consul", "four.service.example"))));
     }
 
     private void add(String name, int size, IntFunction<Addresses> addresses) {
@@ -178,7 +184,13 @@ final class DnsCatalog {
         Map<String, String> meta = pick(List.of(
                 Map.of(),
                 Map.of("consul-network-segment", "", "rack", "r12"),
-                Map.of("consul-network-segment", "", "note", "x".repeat(random.nextInt(250)), "owner", "y".repeat(240))));
+                Map.of(
+                        "consul-network-segment",
+                        "",
+                        "note",
+                        "x".repeat(random.nextInt(250)),
+                        "owner",
+                        "y".repeat(240))));
         services.add(new Service(name, instances, name.equals("hosts") ? Map.of("rack", "r12") : meta));
     }
 

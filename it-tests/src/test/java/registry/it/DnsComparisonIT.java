@@ -75,19 +75,21 @@ final class DnsComparisonIT {
                     .map(instance -> instance.addressFor(question.name()))
                     .toList();
             return switch (this) {
-                case NO_CNAME_BESIDE_IP_ADDRESSES -> !isOurs
-                        && question.type() != Type.SRV
-                        && addresses.stream().anyMatch(IpAddresses::isIp)
-                        && addresses.stream().noneMatch(each -> isIpOfType(each, question.type()));
-                case AAAA_RECORDS_OF_OUTSIDE_NAMES -> isOurs
-                        && question.type() == Type.AAAA
-                        && fact.kind() == Kind.OUTSIDE_ADDRESS;
-                case OWN_NAME_ON_NODE_WITH_HOST_NAME -> (isOurs || question.type() == Type.SRV)
-                        && question.service().select("").stream()
-                                .anyMatch(each -> each.address().contains(question.service().name() + ".")
-                                        && DnsCatalog.isHostName(each.nodeAddress()));
-                case NO_INSTANCE_HAS_ADDRESS -> fact.kind() == Kind.STATUS
-                        && addresses.stream().allMatch(String::isEmpty);
+                case NO_CNAME_BESIDE_IP_ADDRESSES ->
+                    !isOurs
+                            && question.type() != Type.SRV
+                            && addresses.stream().anyMatch(IpAddresses::isIp)
+                            && addresses.stream().noneMatch(each -> isIpOfType(each, question.type()));
+                case AAAA_RECORDS_OF_OUTSIDE_NAMES ->
+                    isOurs && question.type() == Type.AAAA && fact.kind() == Kind.OUTSIDE_ADDRESS;
+                case OWN_NAME_ON_NODE_WITH_HOST_NAME ->
+                    (isOurs || question.type() == Type.SRV)
+                            && question.service().select("").stream()
+                                    .anyMatch(each -> each.address()
+                                                    .contains(question.service().name() + ".")
+                                            && DnsCatalog.isHostName(each.nodeAddress()));
+                case NO_INSTANCE_HAS_ADDRESS ->
+                    fact.kind() == Kind.STATUS && addresses.stream().allMatch(String::isEmpty);
                 case NO_OVERSIZED_RESPONSE -> false;
             };
         }
@@ -217,7 +219,8 @@ final class DnsComparisonIT {
             for (int size : sizes) {
                 String problem = comparison.findProblem(size);
                 if (!problem.isEmpty()) {
-                    problems.add("\n" + question + (size == TCP ? " over TCP: " : " in " + size + " bytes: ") + problem);
+                    problems.add(
+                            "\n" + question + (size == TCP ? " over TCP: " : " in " + size + " bytes: ") + problem);
                     break;
                 }
             }
@@ -346,7 +349,9 @@ final class DnsComparisonIT {
                 assertThat(new HashSet<>(records)).as("%s", response).hasSameSizeAs(records);
                 for (Record alias : records) {
                     if (alias instanceof CNAMERecord) {
-                        assertThat(named(alias.getName(), records)).as("%s", response).hasSize(1);
+                        assertThat(named(alias.getName(), records))
+                                .as("%s", response)
+                                .hasSize(1);
                     }
                 }
             }

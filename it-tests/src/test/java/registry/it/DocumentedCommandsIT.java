@@ -18,17 +18,15 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Runs every documentation code block that is marked {@code sh run}. The blocks run unchanged on a
- * host with one server and the service {@code web}. A block that appears on several pages runs
- * once.
+ * Runs every documentation code block that is marked {@code sh run}. The blocks run unchanged on a host with one server
+ * and the service {@code web}. A block that appears on several pages runs once.
  */
 @RequiresPrograms({"curl", "dig", "jq"})
 final class DocumentedCommandsIT {
     private static final Pattern BLOCK =
             Pattern.compile("^( *)```sh run\n(.*?)^ *```$", Pattern.DOTALL | Pattern.MULTILINE);
 
-    private static final String SETTINGS =
-            """
+    private static final String SETTINGS = """
             data_dir         = "/tmp/registry"
             server           = true
             bootstrap_expect = 1
@@ -36,34 +34,28 @@ final class DocumentedCommandsIT {
             ui_config { enabled = true }
             """;
 
-    private static final String WEB =
-            """
+    private static final String WEB = """
             {"service": {"name": "web", "port": 8500, "check": {"tcp": "127.0.0.1:8500", "interval": "1s"}}}
             """;
 
-    /**
-     * The timeout for running one code block. The slowest block starts a cluster of four agents.
-     */
+    /** The timeout for running one code block. The slowest block starts a cluster of four agents. */
     private static final Duration BLOCK_TIMEOUT = Duration.ofMinutes(3);
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @Test
     void everyDocumentedBlockSucceeds() throws Exception {
         try (Sandbox sandbox = Sandbox.open()) {
             Path web = Files.writeString(directory.resolve("web.json"), WEB);
-            sh(
-                    sandbox,
-                    "rm -rf /etc/consul.d; install -D -m 644 " + web + " /etc/consul.d/web.json");
+            sh(sandbox, "rm -rf /etc/consul.d; install -D -m 644 " + web + " /etc/consul.d/web.json");
             Path settings = Files.writeString(directory.resolve("server.hcl"), SETTINGS);
             sh(
                     sandbox,
                     "ln -sf %s /usr/local/bin/registry; mkdir /tmp/guide; install -m 644 %s /etc/consul.d"
                             .formatted(Launcher.registry(), settings));
-            Process agent =
-                    sandbox.start(
-                            "registry agent -node guide -config-dir /etc/consul.d",
-                            directory.resolve("agent.log"));
+            Process agent = sandbox.start(
+                    "registry agent -node guide -config-dir /etc/consul.d", directory.resolve("agent.log"));
             try {
                 await().until(() -> sandbox.sh("registry why web").exit() == 0);
                 sh(sandbox, "cd /tmp/guide; registry snapshot save backup.snap");
@@ -87,7 +79,9 @@ final class DocumentedCommandsIT {
 
     private static List<Path> pages() throws IOException {
         try (var files = Files.walk(Path.of("../docs"))) {
-            return files.filter(file -> file.toString().endsWith(".md")).sorted().toList();
+            return files.filter(file -> file.toString().endsWith(".md"))
+                    .sorted()
+                    .toList();
         }
     }
 

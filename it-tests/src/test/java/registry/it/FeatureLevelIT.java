@@ -23,30 +23,30 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
 
 /**
- * Tests upgrades and rollbacks in a cluster that runs two builds. The older build is this
- * distribution. The newer build adds {@code TrialFeature} at feature level 100, which is above the
- * level of any release.
+ * Tests upgrades and rollbacks in a cluster that runs two builds. The older build is this distribution. The newer build
+ * adds {@code TrialFeature} at feature level 100, which is above the level of any release.
  */
 @Tag("jvm")
 final class FeatureLevelIT {
     private static final Path SERVER_SOURCES = Path.of("../registry-server/src");
-    private static final String TOO_OLD =
-            "the cluster requires feature level 100, but this server supports only level";
+    private static final String TOO_OLD = "the cluster requires feature level 100, but this server supports only level";
 
-    @TempDir Path tmp;
+    @TempDir
+    Path tmp;
 
     @Test
     void serverCanBeRolledBackUntilANewFeatureIsUsed() throws Exception {
         Path newer = buildWithTrialFeature();
         Path older = Launcher.registry();
         int[] ports = Ports.free(5);
-        try (AgentProcess s1 =
-                        server("s1", newer, ports)
-                                .ports(ports)
-                                .with("bootstrap_expect", 3)
-                                .prepare();
-                AgentProcess s2 = server("s2", newer, ports).with("bootstrap_expect", 3).prepare();
-                AgentProcess s3 = server("s3", newer, ports).with("bootstrap_expect", 3).prepare();
+        try (AgentProcess s1 = server("s1", newer, ports)
+                        .ports(ports)
+                        .with("bootstrap_expect", 3)
+                        .prepare();
+                AgentProcess s2 =
+                        server("s2", newer, ports).with("bootstrap_expect", 3).prepare();
+                AgentProcess s3 =
+                        server("s3", newer, ports).with("bootstrap_expect", 3).prepare();
                 AgentProcess s4 =
                         server("s4", older, ports).without("bootstrap_expect").prepare()) {
             List.of(s1, s2, s3).forEach(AgentProcess::spawn);
@@ -65,12 +65,11 @@ final class FeatureLevelIT {
             awaitStaleRead(s3, "/v1/kv/mixed", "mixed");
 
             s3.kill();
-            await().untilAsserted(() ->
-                    assertThat(s1.send("PUT", "/v1/trial/a", "value").text())
-                            .contains(", unreachable)", "raft remove-peer -id="));
+            await().untilAsserted(() -> assertThat(
+                            s1.send("PUT", "/v1/trial/a", "value").text())
+                    .contains(", unreachable)", "raft remove-peer -id="));
             assertThat(s1.send("PUT", "/v1/kv/degraded", "value").text()).isEqualTo("true");
-            assertThat(s1.cli("info").out())
-                    .contains("feature_level_required = 1", "feature_level_supported = 100");
+            assertThat(s1.cli("info").out()).contains("feature_level_required = 1", "feature_level_supported = 100");
 
             // Upgrade s3 again, kill it, and change the leader. The new leader must allow the trial
             // feature, because the replicated state records that s3 was upgraded.
@@ -115,48 +114,45 @@ final class FeatureLevelIT {
     }
 
     private static void awaitStaleRead(AgentProcess server, String path, String key) {
-        await().untilAsserted(() ->
-                assertThat(server.get(path + "?stale").text()).contains("\"Key\":\"" + key + "\""));
+        await().untilAsserted(
+                        () -> assertThat(server.get(path + "?stale").text()).contains("\"Key\":\"" + key + "\""));
     }
 
     /**
-     * Waits until at least one server has logged feature levels that match the regular expression
-     * {@code levels}. Only the latest "recorded feature levels" line of each server counts.
+     * Waits until at least one server has logged feature levels that match the regular expression {@code levels}. Only
+     * the latest "recorded feature levels" line of each server counts.
      */
     private static void awaitRecordedLevels(String levels, AgentProcess... leaders) {
-        await().until(() ->
-                Stream.of(leaders)
-                        .anyMatch(leader ->
-                                leader.log()
-                                        .lines()
-                                        .filter(line -> line.contains("recorded feature levels"))
-                                        .reduce("", (_, last) -> last)
-                                        .matches(".*\\{" + levels + "}.*")));
+        await().until(() -> Stream.of(leaders)
+                .anyMatch(leader -> leader.log()
+                        .lines()
+                        .filter(line -> line.contains("recorded feature levels"))
+                        .reduce("", (_, last) -> last)
+                        .matches(".*\\{" + levels + "}.*")));
     }
 
     private static void makeLeader(AgentProcess server, String name) {
-        await().ignoreExceptions()
-                .until(() -> {
-                    String configuration = server.get("/v1/operator/raft/configuration").text();
-                    for (JsonNode peer : Json.tree(configuration.getBytes(UTF_8)).path("Servers")) {
-                        if (peer.path("Node").asText().equals(name)) {
-                            if (peer.path("Leader").asBoolean()) {
-                                return true;
-                            }
-                            server.cli(
-                                    "operator",
-                                    "raft",
-                                    "transfer-leader",
-                                    "-id=" + peer.path("ID").asText());
-                        }
+        await().ignoreExceptions().until(() -> {
+            String configuration = server.get("/v1/operator/raft/configuration").text();
+            for (JsonNode peer : Json.tree(configuration.getBytes(UTF_8)).path("Servers")) {
+                if (peer.path("Node").asText().equals(name)) {
+                    if (peer.path("Leader").asBoolean()) {
+                        return true;
                     }
-                    return false;
-                });
+                    server.cli(
+                            "operator",
+                            "raft",
+                            "transfer-leader",
+                            "-id=" + peer.path("ID").asText());
+                }
+            }
+            return false;
+        });
     }
 
     /**
-     * Creates a copy of the distribution whose server jar also contains {@code TrialFeature}.
-     * Returns the path of {@code bin/registry} in the copy.
+     * Creates a copy of the distribution whose server jar also contains {@code TrialFeature}. Returns the path of
+     * {@code bin/registry} in the copy.
      */
     private Path buildWithTrialFeature() throws IOException {
         Path home = tmp.resolve("newer");
@@ -179,25 +175,16 @@ final class FeatureLevelIT {
             }
         }
 
-        String features =
-                Files.readString(
-                        SERVER_SOURCES.resolve("main/java/registry/server/fsm/Features.java"));
-        Path extended =
-                Files.writeString(
-                        tmp.resolve("Features.java"),
-                        features.replace(
-                                "new KvFeature(),",
-                                "new KvFeature(), new registry.server.upgrade.TrialFeature(),"));
+        String features = Files.readString(SERVER_SOURCES.resolve("main/java/registry/server/fsm/Features.java"));
+        Path extended = Files.writeString(
+                tmp.resolve("Features.java"),
+                features.replace("new KvFeature(),", "new KvFeature(), new registry.server.upgrade.TrialFeature(),"));
 
         Path classes = tmp.resolve("classes");
         String trialSource =
-                Files.readString(
-                        SERVER_SOURCES.resolve(
-                                "test/java/registry/server/upgrade/TrialFeature.java"));
+                Files.readString(SERVER_SOURCES.resolve("test/java/registry/server/upgrade/TrialFeature.java"));
         Path trial =
-                Files.writeString(
-                        tmp.resolve("TrialFeature.java"),
-                        trialSource.replace("LEVEL = 2;", "LEVEL = 100;"));
+                Files.writeString(tmp.resolve("TrialFeature.java"), trialSource.replace("LEVEL = 2;", "LEVEL = 100;"));
         String[] arguments = {
             "-proc:none",
             "-parameters",
@@ -208,15 +195,13 @@ final class FeatureLevelIT {
             extended.toString(),
             trial.toString()
         };
-        assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, arguments)).isZero();
+        assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, arguments))
+                .isZero();
 
         try (FileSystem jar = FileSystems.newFileSystem(serverJar);
                 Stream<Path> files = Files.walk(classes)) {
             for (Path file : files.filter(Files::isRegularFile).toList()) {
-                Files.copy(
-                        file,
-                        jar.getPath(classes.relativize(file).toString()),
-                        StandardCopyOption.REPLACE_EXISTING);
+                Files.copy(file, jar.getPath(classes.relativize(file).toString()), StandardCopyOption.REPLACE_EXISTING);
             }
         }
         return home.resolve("bin/registry");

@@ -13,20 +13,18 @@ final class FirstElectionIT {
     void statusReportsWhatServerAndClientAreWaitingFor() throws Exception {
         var acl = Map.of("enabled", true, "default_policy", "deny");
         int[] ports = Ports.free(5);
-        try (AgentProcess server =
-                        AgentProcess.agent()
-                                .ports(ports)
-                                .with("acl", acl)
-                                .with("bootstrap_expect", 3)
-                                .prepare();
-                AgentProcess client =
-                        AgentProcess.agent()
-                                .with("acl", acl)
-                                .with("node_name", "c1")
-                                .with("server", false)
-                                .without("bootstrap_expect")
-                                .with("retry_join", List.of("127.0.0.1:" + ports[2]))
-                                .prepare()) {
+        try (AgentProcess server = AgentProcess.agent()
+                        .ports(ports)
+                        .with("acl", acl)
+                        .with("bootstrap_expect", 3)
+                        .prepare();
+                AgentProcess client = AgentProcess.agent()
+                        .with("acl", acl)
+                        .with("node_name", "c1")
+                        .with("server", false)
+                        .without("bootstrap_expect")
+                        .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                        .prepare()) {
             client.spawn();
             awaitStatus(client, "has not reached a server yet");
             server.spawn();

@@ -27,8 +27,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Sends thousands of malformed requests to an agent. The agent must not hang, crash, lose data or
- * leak memory, must return only known 5xx errors, and must be able to restart afterward.
+ * Sends thousands of malformed requests to an agent. The agent must not hang, crash, lose data or leak memory, must
+ * return only known 5xx errors, and must be able to restart afterward.
  */
 final class FuzzIT {
     private static final Path CAPTURES =
@@ -40,10 +40,7 @@ final class FuzzIT {
     private static final int SLOW_SENDERS = 40;
     private static final long MIB = 1024 * 1024;
 
-    /**
-     * A pattern that matches a request line in which a percent sign is not followed by two
-     * hexadecimal digits.
-     */
+    /** A pattern that matches a request line in which a percent sign is not followed by two hexadecimal digits. */
     private static final Pattern BAD_ESCAPE = Pattern.compile("[^\\r\\n]*%(?![0-9a-fA-F]{2})");
 
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -62,14 +59,14 @@ final class FuzzIT {
     /**
      * Runs the fuzz test with {@code count} inputs.
      *
-     * @param awaitIdleTimeout whether to wait until the agent disconnects slow senders, which takes
-     *     about 30 seconds
+     * @param awaitIdleTimeout whether to wait until the agent disconnects slow senders, which takes about 30 seconds
      */
     private static void fuzz(int count, boolean awaitIdleTimeout) throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
         var validator = new ResponseValidator(knownErrors());
-        try (AgentProcess agent = AgentProcess.agent().with("node_name", "keeper").start()) {
+        try (AgentProcess agent =
+                AgentProcess.agent().with("node_name", "keeper").start()) {
             List<Socket> slow = openSlowSenders(agent);
             writeBaselineData(agent);
             // Warm up with a fifth of the inputs, so that compiled code and permanent buffers do
@@ -78,9 +75,7 @@ final class FuzzIT {
             assertNoFailures(agent, validator, seed);
             deleteFuzzData(agent);
             OptionalLong before =
-                    Launcher.isJvm()
-                            ? OptionalLong.of(residentAfterCollection(agent))
-                            : OptionalLong.empty();
+                    Launcher.isJvm() ? OptionalLong.of(residentAfterCollection(agent)) : OptionalLong.empty();
 
             send(agent, new FuzzInputs(random, CAPTURES), count - count / 5, validator);
             assertNoFailures(agent, validator, seed);
@@ -107,15 +102,12 @@ final class FuzzIT {
         }
     }
 
-    private static void assertNoFailures(
-            AgentProcess agent, ResponseValidator validator, long seed) {
+    private static void assertNoFailures(AgentProcess agent, ResponseValidator validator, long seed) {
         assertThat(agent.isAlive())
                 .as("agent is running, seed %d\n%s", seed, agent.logTail())
                 .isTrue();
         assertThat(validator.failures)
-                .as(
-                        "failures among %d inputs, seed %d\n%s",
-                        validator.sent.get(), seed, agent.logTail())
+                .as("failures among %d inputs, seed %d\n%s", validator.sent.get(), seed, agent.logTail())
                 .isEmpty();
     }
 
@@ -150,8 +142,8 @@ final class FuzzIT {
     }
 
     /**
-     * Deletes the keys, nodes, services and checks that the inputs created, so that their memory
-     * does not count as a leak.
+     * Deletes the keys, nodes, services and checks that the inputs created, so that their memory does not count as a
+     * leak.
      */
     private static void deleteFuzzData(AgentProcess agent) throws Exception {
         for (JsonNode key : get(agent, "/v1/kv/?keys")) {
@@ -171,8 +163,7 @@ final class FuzzIT {
         deregisterAll(agent, "/v1/agent/checks", "/v1/agent/check/deregister/");
     }
 
-    private static void deregisterAll(AgentProcess agent, String list, String deregister)
-            throws Exception {
+    private static void deregisterAll(AgentProcess agent, String list, String deregister) throws Exception {
         for (String id : (Iterable<String>) () -> names(agent, list)) {
             if (!id.contains("keep")) {
                 agent.send("PUT", deregister + escape(id), "");
@@ -192,26 +183,21 @@ final class FuzzIT {
         return java.net.URLEncoder.encode(segment, UTF_8).replace("+", "%20");
     }
 
-    private static void send(
-            AgentProcess agent, FuzzInputs inputs, int count, ResponseValidator validator)
+    private static void send(AgentProcess agent, FuzzInputs inputs, int count, ResponseValidator validator)
             throws InterruptedException {
         var remaining = new AtomicInteger(count);
         var threads = new ArrayList<Thread>();
         for (int i = 0; i < THREADS; i++) {
-            threads.add(
-                    Thread.ofPlatform()
-                            .start(() -> {
-                                var http = new RawHttp(agent.httpPort(), RESPONSE_TIMEOUT_MILLIS);
-                                while (remaining.getAndDecrement() > 0
-                                        && validator.failures.size() < 20) {
-                                    FuzzInputs.Input input;
-                                    synchronized (inputs) {
-                                        input = inputs.next();
-                                    }
-                                    validator.validate(
-                                            input, http.send(input.bytes(), input.endOfInput()));
-                                }
-                            }));
+            threads.add(Thread.ofPlatform().start(() -> {
+                var http = new RawHttp(agent.httpPort(), RESPONSE_TIMEOUT_MILLIS);
+                while (remaining.getAndDecrement() > 0 && validator.failures.size() < 20) {
+                    FuzzInputs.Input input;
+                    synchronized (inputs) {
+                        input = inputs.next();
+                    }
+                    validator.validate(input, http.send(input.bytes(), input.endOfInput()));
+                }
+            }));
         }
         for (Thread thread : threads) {
             thread.join();
@@ -250,27 +236,26 @@ final class FuzzIT {
                 return input.wellFormed() ? "connection closed without a response" : null;
             }
             String sent = new String(input.bytes(), UTF_8);
-            boolean known =
-                    switch (status) {
-                        case 503 ->
-                                sent.contains("/agent/health/service/")
-                                        || !response.header("Retry-After").isEmpty();
-                        case 500 ->
-                                knownErrors.stream()
-                                                .anyMatch(text ->
-                                                        text.matcher(response.body()).matches())
-                                        || (response.body().isEmpty()
-                                                && BAD_ESCAPE.matcher(sent).lookingAt());
-                        default -> status < 500;
-                    };
+            boolean known = switch (status) {
+                case 503 ->
+                    sent.contains("/agent/health/service/")
+                            || !response.header("Retry-After").isEmpty();
+                case 500 ->
+                    knownErrors.stream()
+                                    .anyMatch(text ->
+                                            text.matcher(response.body()).matches())
+                            || (response.body().isEmpty()
+                                    && BAD_ESCAPE.matcher(sent).lookingAt());
+                default -> status < 500;
+            };
             return known ? null : status + " \"" + response.body() + "\"";
         }
     }
 
     /**
-     * Returns patterns for the errors that Consul returns with status 500. Some are derived from
-     * the recorded responses, with wildcards for quoted strings and numbers. The rest come from
-     * {@code refusals.txt}, which cites a source for each pattern.
+     * Returns patterns for the errors that Consul returns with status 500. Some are derived from the recorded
+     * responses, with wildcards for quoted strings and numbers. The rest come from {@code refusals.txt}, which cites a
+     * source for each pattern.
      */
     private static List<Pattern> knownErrors() throws IOException {
         var patterns = new ArrayList<Pattern>();
@@ -307,16 +292,14 @@ final class FuzzIT {
         var sockets = new ArrayList<Socket>();
         for (int i = 0; i < SLOW_SENDERS; i++) {
             var socket = new Socket(InetAddress.getLoopbackAddress(), agent.httpPort());
-            String partialRequest =
-                    switch (i % 4) {
-                        case 0 ->
-                                "PUT /v1/kv/fz/slow HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\nbeg";
-                        case 1 ->
-                                "PUT /v1/agent/service/register HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\n{\"Na";
-                        case 2 -> "GET /v1/catalog/nodes HTTP/1.1\r\nHost: loc";
-                        default ->
-                                "PUT /v1/kv/fz/slow HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n10\r\nbeg";
-                    };
+            String partialRequest = switch (i % 4) {
+                case 0 -> "PUT /v1/kv/fz/slow HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\nbeg";
+                case 1 ->
+                    "PUT /v1/agent/service/register HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\n{\"Na";
+                case 2 -> "GET /v1/catalog/nodes HTTP/1.1\r\nHost: loc";
+                default ->
+                    "PUT /v1/kv/fz/slow HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n10\r\nbeg";
+            };
             socket.getOutputStream().write(partialRequest.getBytes(UTF_8));
             sockets.add(socket);
         }
@@ -328,9 +311,7 @@ final class FuzzIT {
         await().atMost(45, SECONDS)
                 .pollInterval(250, MILLISECONDS)
                 .untilAsserted(() ->
-                        assertThat(slow)
-                                .as("slow senders still connected")
-                                .noneMatch(FuzzIT::isConnected));
+                        assertThat(slow).as("slow senders still connected").noneMatch(FuzzIT::isConnected));
     }
 
     private static boolean isConnected(Socket socket) {
@@ -345,9 +326,8 @@ final class FuzzIT {
     }
 
     /**
-     * Forces garbage collection in the agent and returns its resident memory in bytes. G1 and
-     * malloc first release their free memory, which would otherwise look like a leak or hide one.
-     * The agent must run on a JVM.
+     * Forces garbage collection in the agent and returns its resident memory in bytes. G1 and malloc first release
+     * their free memory, which would otherwise look like a leak or hide one. The agent must run on a JVM.
      */
     static long residentAfterCollection(AgentProcess agent) {
         jcmd(agent, "VM.set_flag MinHeapFreeRatio 0", "VM.set_flag MaxHeapFreeRatio 0");
@@ -367,14 +347,12 @@ final class FuzzIT {
         assertThat(result.exit()).as(result.all()).isZero();
     }
 
-    private static JsonNode get(AgentProcess agent, String path)
-            throws IOException, InterruptedException {
+    private static JsonNode get(AgentProcess agent, String path) throws IOException, InterruptedException {
         var response = agent.get(path);
         return response.status() == 404 ? JSON.createArrayNode() : JSON.readTree(response.body());
     }
 
-    private static void put(AgentProcess agent, String path, String body)
-            throws IOException, InterruptedException {
+    private static void put(AgentProcess agent, String path, String body) throws IOException, InterruptedException {
         agent.put(path, body.replace('\'', '"'));
     }
 }

@@ -18,30 +18,16 @@ import java.util.Random;
 import java.util.stream.Stream;
 
 /**
- * A generator of malformed HTTP requests, many of them mutations of recorded valid requests. The
- * requests never refer to the baseline data (names that start with {@code keep}) and never stop the
- * agent. The health checks that they register target only the loopback address or placeholder host
- * names such as {@code x}.
+ * A generator of malformed HTTP requests, many of them mutations of recorded valid requests. The requests never refer
+ * to the baseline data (names that start with {@code keep}) and never stop the agent. The health checks that they
+ * register target only the loopback address or placeholder host names such as {@code x}.
  */
 final class FuzzInputs {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String[] METHODS = {
-        "GET",
-        "PUT",
-        "POST",
-        "DELETE",
-        "HEAD",
-        "OPTIONS",
-        "PATCH",
-        "TRACE",
-        "CONNECT",
-        "get",
-        "PUTT",
-        "G\u00cbT",
-        ""
+        "GET", "PUT", "POST", "DELETE", "HEAD", "OPTIONS", "PATCH", "TRACE", "CONNECT", "get", "PUTT", "G\u00cbT", ""
     };
-    private static final String[] ROUTES =
-            """
+    private static final String[] ROUTES = """
             /v1/catalog/nodes /v1/catalog/services /v1/catalog/service/fz /v1/catalog/node/fz
             /v1/catalog/node-services/fz /v1/catalog/datacenters /v1/health/service/fz
             /v1/health/node/fz /v1/health/checks/fz /v1/health/state/any /v1/agent/self
@@ -50,15 +36,12 @@ final class FuzzInputs {
             /v1/status/peers /v1/kv/fz/a /v1/kv/fz/?recurse /v1/kv/fz/?keys /v1/kv/fz/a?raw
             /v1/session/list /v1/txn /v1/query /v1/event/list /v1/operator/raft/configuration
             /v1/snapshot /v1/acl/tokens / /ui/
-            """
-                    .split("\\s+");
-    private static final String[] PARAMETERS =
-            """
+            """.split("\\s+");
+    private static final String[] PARAMETERS = """
             dc near tag node-meta passing pretty stale consistent leader cached max_stale filter
             ns token recurse keys separator raw cas flags acquire release format hash note
             enable reason wan segment
-            """
-                    .split("\\s+");
+            """.split("\\s+");
     private static final String[] VALUES = {
         "",
         "0",
@@ -90,10 +73,7 @@ final class FuzzInputs {
         "\u0001"
     };
 
-    /**
-     * Requests with invalid framing. Each entry has the HTTP version and headers, then a {@code |},
-     * then the body.
-     */
+    /** Requests with invalid framing. Each entry has the HTTP version and headers, then a {@code |}, then the body. */
     private static final String[] BROKEN_FRAMES = {
         "1.1\r\nContent-Length: 99|some",
         "1.1\r\nContent-Length: -1|some",
@@ -107,9 +87,7 @@ final class FuzzInputs {
         "9.9|some"
     };
 
-    private static final String[] WAITS = {
-        "1ms", "10ms", "abc", "1", "1ss", "99999999999999999999h", "10ms%00", "ms"
-    };
+    private static final String[] WAITS = {"1ms", "10ms", "abc", "1", "1ss", "99999999999999999999h", "10ms%00", "ms"};
     private static final String[] INDEXES = {
         "0", "1", "-1", "x", "18446744073709551615", "18446744073709551616", "", "1.5"
     };
@@ -125,8 +103,8 @@ final class FuzzInputs {
      *
      * @param kind the way in which the request is malformed
      * @param endOfInput whether the sender half-closes the connection after sending
-     * @param wellFormed whether the request is known to be valid HTTP, in which case the agent must
-     *     not close the connection without a response
+     * @param wellFormed whether the request is known to be valid HTTP, in which case the agent must not close the
+     *     connection without a response
      */
     record Input(String kind, byte[] bytes, boolean endOfInput, boolean wellFormed) {
         /** Returns the kind, the size and the escaped first bytes, for a failure message. */
@@ -146,8 +124,7 @@ final class FuzzInputs {
             }
         }
         if (seeds.size() < 100) {
-            throw new IllegalStateException(
-                    "only " + seeds.size() + " captured calls in " + captures);
+            throw new IllegalStateException("only " + seeds.size() + " captured calls in " + captures);
         }
     }
 
@@ -155,26 +132,22 @@ final class FuzzInputs {
         String path = request.path("path").asText();
         String method = request.path("method").asText();
         boolean changesMembership =
-                path.contains("/agent/leave")
-                        || path.contains("/agent/join")
-                        || path.contains("force-leave");
+                path.contains("/agent/leave") || path.contains("/agent/join") || path.contains("force-leave");
         boolean streams = path.contains("/agent/monitor") || path.contains("pprof");
         boolean blocks = path.contains("index=") || path.contains("hash=");
-        boolean destructive =
-                method.equals("DELETE")
-                        || (path.contains("/operator/") && !method.equals("GET"))
-                        || path.contains("/snapshot")
-                        // A delete-tree operation would delete all keys if the fuzzer removed or
-                        // emptied its key.
-                        || request.path("body").toString().contains("delete-tree");
+        boolean destructive = method.equals("DELETE")
+                || (path.contains("/operator/") && !method.equals("GET"))
+                || path.contains("/snapshot")
+                // A delete-tree operation would delete all keys if the fuzzer removed or
+                // emptied its key.
+                || request.path("body").toString().contains("delete-tree");
         if (!request.has("method") || changesMembership || streams || blocks || destructive) {
             return;
         }
         JsonNode body = request.path("body");
-        byte[] bytes =
-                body.isMissingNode() || body.isNull()
-                        ? new byte[0]
-                        : (body.isTextual() ? body.asText() : body.toString()).getBytes(UTF_8);
+        byte[] bytes = body.isMissingNode() || body.isNull()
+                ? new byte[0]
+                : (body.isTextual() ? body.asText() : body.toString()).getBytes(UTF_8);
         seeds.add(new Seed(method, path, bytes));
     }
 
@@ -201,8 +174,7 @@ final class FuzzInputs {
         for (int i = 0; i < changes; i++) {
             body = mutate(body, 0);
         }
-        return request(
-                "wrong JSON", seed.method(), seed.path(), body.toString().getBytes(UTF_8), "");
+        return request("wrong JSON", seed.method(), seed.path(), body.toString().getBytes(UTF_8), "");
     }
 
     private JsonNode mutate(JsonNode node, int depth) {
@@ -217,11 +189,9 @@ final class FuzzInputs {
                 case 0 -> object.remove(name);
                 case 1 -> object.set(name + pick("x", "", "\u0000", "ID"), oddValue());
                 case 2 ->
-                        object.set(
-                                pick(
-                                        name.toLowerCase(java.util.Locale.ROOT),
-                                        name.toUpperCase(java.util.Locale.ROOT)),
-                                oddValue());
+                    object.set(
+                            pick(name.toLowerCase(java.util.Locale.ROOT), name.toUpperCase(java.util.Locale.ROOT)),
+                            oddValue());
                 default -> object.set(name, mutate(object.get(name), depth + 1));
             }
         } else if (node instanceof ArrayNode array) {
@@ -252,9 +222,9 @@ final class FuzzInputs {
     }
 
     /**
-     * Returns a recorded request with a corrupted body. The body is either truncated or has some
-     * bytes replaced with random values. A body that may contain a health check's target address is
-     * always truncated, because replacing bytes could make the agent connect to another host.
+     * Returns a recorded request with a corrupted body. The body is either truncated or has some bytes replaced with
+     * random values. A body that may contain a health check's target address is always truncated, because replacing
+     * bytes could make the agent connect to another host.
      */
     private Input cutOrFlippedBody() {
         Seed seed = seedWithJson();
@@ -276,18 +246,12 @@ final class FuzzInputs {
 
     private Input deepJson() {
         int depth = pick(60, 64, 65, 70, 500, 10_000, 200_000);
-        String text =
-                switch (random.nextInt(4)) {
-                    case 0 -> "[".repeat(depth) + "]".repeat(depth);
-                    case 1 -> "{\"a\":".repeat(depth) + "1" + "}".repeat(depth);
-                    case 2 -> "[".repeat(depth);
-                    default ->
-                            "{\"Name\":\"fz\",\"Meta\":"
-                                    + "{\"a\":".repeat(depth)
-                                    + "1"
-                                    + "}".repeat(depth)
-                                    + "}";
-                };
+        String text = switch (random.nextInt(4)) {
+            case 0 -> "[".repeat(depth) + "]".repeat(depth);
+            case 1 -> "{\"a\":".repeat(depth) + "1" + "}".repeat(depth);
+            case 2 -> "[".repeat(depth);
+            default -> "{\"Name\":\"fz\",\"Meta\":" + "{\"a\":".repeat(depth) + "1" + "}".repeat(depth) + "}";
+        };
         return request(
                 "deep JSON",
                 "PUT",
@@ -323,66 +287,50 @@ final class FuzzInputs {
         }
         boolean write = random.nextInt(8) == 0 && route.startsWith("/v1/kv/fz/a");
         return request(
-                "odd query",
-                write ? "PUT" : "GET",
-                route + query,
-                write ? "fz".getBytes(UTF_8) : new byte[0],
-                "");
+                "odd query", write ? "PUT" : "GET", route + query, write ? "fz".getBytes(UTF_8) : new byte[0], "");
     }
 
     private Input oddMethod() {
         String method = pick(METHODS);
         boolean body = random.nextBoolean();
-        return request(
-                "odd method", method, pick(ROUTES), body ? "{}".getBytes(UTF_8) : new byte[0], "");
+        return request("odd method", method, pick(ROUTES), body ? "{}".getBytes(UTF_8) : new byte[0], "");
     }
 
     private Input oddPath() {
-        String path =
-                switch (random.nextInt(12)) {
-                    case 0 -> "/v1/kv/fz/" + "a/".repeat(random.nextInt(3_000));
-                    case 1 -> "/v1//catalog///nodes";
-                    case 2 -> "/v1/../v1/./catalog/nodes/..";
-                    case 3 -> "/v1/catalog/service/" + pick(VALUES);
-                    case 4 -> "/v1/kv/fz%2f..%2f" + pick(VALUES);
-                    case 5 -> "http://example.com/v1/catalog/nodes";
-                    case 6 -> "*";
-                    case 7 -> "v1/catalog/nodes";
-                    case 8 -> "/" + randomText(random.nextInt(200));
-                    case 9 -> "/v1/" + randomText(random.nextInt(40));
-                    case 10 ->
-                            "/v1/agent/check/"
-                                    + pick("pass", "warn", "fail", "update", "deregister")
-                                    + "/"
-                                    + pick(VALUES);
-                    default ->
-                            "/v1/agent/service/"
-                                    + pick("deregister", "maintenance")
-                                    + "/"
-                                    + pick(VALUES);
-                };
+        String path = switch (random.nextInt(12)) {
+            case 0 -> "/v1/kv/fz/" + "a/".repeat(random.nextInt(3_000));
+            case 1 -> "/v1//catalog///nodes";
+            case 2 -> "/v1/../v1/./catalog/nodes/..";
+            case 3 -> "/v1/catalog/service/" + pick(VALUES);
+            case 4 -> "/v1/kv/fz%2f..%2f" + pick(VALUES);
+            case 5 -> "http://example.com/v1/catalog/nodes";
+            case 6 -> "*";
+            case 7 -> "v1/catalog/nodes";
+            case 8 -> "/" + randomText(random.nextInt(200));
+            case 9 -> "/v1/" + randomText(random.nextInt(40));
+            case 10 -> "/v1/agent/check/" + pick("pass", "warn", "fail", "update", "deregister") + "/" + pick(VALUES);
+            default -> "/v1/agent/service/" + pick("deregister", "maintenance") + "/" + pick(VALUES);
+        };
         return request("odd path", pick("GET", "PUT", "PUT"), path, new byte[0], "");
     }
 
     private Input oddHeaders() {
-        String headers =
-                switch (random.nextInt(14)) {
-                    case 0 -> "X-Long: " + "a".repeat(pick(8_000, 16_300, 17_000, 70_000)) + "\r\n";
-                    case 1 -> "X-Many: 1\r\n".repeat(pick(100, 1_000, 5_000));
-                    case 2 -> "Bad Name: 1\r\n";
-                    case 3 -> "NoColon\r\n";
-                    case 4 -> ": empty\r\n";
-                    case 5 -> " folded: 1\r\n";
-                    case 6 -> "Content-Encoding: gzip\r\n";
-                    case 7 -> "X-Consul-Token: \u0000\u0001\r\n";
-                    case 8 -> "X-Consul-Token: " + "t".repeat(5_000) + "\r\n";
-                    case 9 -> "Accept-Encoding: gzip;q=x, , *;q=5, br\r\n";
-                    case 10 -> "Origin: http://evil.example\r\nSec-Fetch-Site: cross-site\r\n";
-                    case 11 -> "Cache-Control: max-age=" + pick(VALUES) + "\r\n";
-                    case 12 -> "Expect: " + pick("100-continue", "200-ok") + "\r\n";
-                    default ->
-                            "Upgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQAAP__\r\nConnection: Upgrade, HTTP2-Settings\r\n";
-                };
+        String headers = switch (random.nextInt(14)) {
+            case 0 -> "X-Long: " + "a".repeat(pick(8_000, 16_300, 17_000, 70_000)) + "\r\n";
+            case 1 -> "X-Many: 1\r\n".repeat(pick(100, 1_000, 5_000));
+            case 2 -> "Bad Name: 1\r\n";
+            case 3 -> "NoColon\r\n";
+            case 4 -> ": empty\r\n";
+            case 5 -> " folded: 1\r\n";
+            case 6 -> "Content-Encoding: gzip\r\n";
+            case 7 -> "X-Consul-Token: \u0000\u0001\r\n";
+            case 8 -> "X-Consul-Token: " + "t".repeat(5_000) + "\r\n";
+            case 9 -> "Accept-Encoding: gzip;q=x, , *;q=5, br\r\n";
+            case 10 -> "Origin: http://evil.example\r\nSec-Fetch-Site: cross-site\r\n";
+            case 11 -> "Cache-Control: max-age=" + pick(VALUES) + "\r\n";
+            case 12 -> "Expect: " + pick("100-continue", "200-ok") + "\r\n";
+            default -> "Upgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQAAP__\r\nConnection: Upgrade, HTTP2-Settings\r\n";
+        };
         boolean put = random.nextInt(3) == 0;
         return request(
                 "odd headers",
@@ -395,22 +343,22 @@ final class FuzzInputs {
     private Input oversizeBody() {
         return switch (random.nextInt(3)) {
             case 0 ->
-                    request(
-                            "oversize body",
-                            "PUT",
-                            "/v1/kv/fz/big",
-                            new byte[pick(524_288, 524_289, 1_000_000, 3_000_000)],
-                            "");
+                request(
+                        "oversize body",
+                        "PUT",
+                        "/v1/kv/fz/big",
+                        new byte[pick(524_288, 524_289, 1_000_000, 3_000_000)],
+                        "");
             case 1 ->
-                    request(
-                            "oversize body",
-                            "PUT",
-                            pick("/v1/agent/service/register", "/v1/catalog/register"),
-                            ("{\"Name\":\"fz\",\"Node\":\"fz\",\"Address\":\""
-                                            + "1".repeat(pick(200_000, 2_097_152, 3_000_000))
-                                            + "\"}")
-                                    .getBytes(UTF_8),
-                            "");
+                request(
+                        "oversize body",
+                        "PUT",
+                        pick("/v1/agent/service/register", "/v1/catalog/register"),
+                        ("{\"Name\":\"fz\",\"Node\":\"fz\",\"Address\":\""
+                                        + "1".repeat(pick(200_000, 2_097_152, 3_000_000))
+                                        + "\"}")
+                                .getBytes(UTF_8),
+                        "");
             default -> {
                 byte[] chunk = ("10000\r\n" + "x".repeat(65_536) + "\r\n").getBytes(UTF_8);
                 var body = new ByteArrayOutputStream();
@@ -436,16 +384,8 @@ final class FuzzInputs {
         }
         String read = "GET /v1/status/leader HTTP/1.1\r\n";
         return which == BROKEN_FRAMES.length
-                ? new Input(
-                        "two at once",
-                        (read + "Host: x\r\n\r\n").repeat(2).getBytes(UTF_8),
-                        true,
-                        true)
-                : new Input(
-                        "no Host",
-                        (read + "Connection: close\r\n\r\n").getBytes(UTF_8),
-                        false,
-                        true);
+                ? new Input("two at once", (read + "Host: x\r\n\r\n").repeat(2).getBytes(UTF_8), true, true)
+                : new Input("no Host", (read + "Connection: close\r\n\r\n").getBytes(UTF_8), false, true);
     }
 
     private Input garbage() {
@@ -464,25 +404,15 @@ final class FuzzInputs {
     }
 
     private Input request(String kind, String method, String path, byte[] body, String headers) {
-        String length =
-                body.length > 0 || method.equals("PUT")
-                        ? "Content-Length: " + body.length + "\r\n"
-                        : "";
-        boolean wellFormed =
-                kind.equals("wrong JSON")
-                        || kind.equals("cut or flipped body")
-                        || kind.equals("deep JSON")
-                        || kind.equals("oversize body");
-        return framed(
-                kind,
-                method + " " + path + " HTTP/1.1\r\n" + headers + length,
-                body,
-                false,
-                wellFormed);
+        String length = body.length > 0 || method.equals("PUT") ? "Content-Length: " + body.length + "\r\n" : "";
+        boolean wellFormed = kind.equals("wrong JSON")
+                || kind.equals("cut or flipped body")
+                || kind.equals("deep JSON")
+                || kind.equals("oversize body");
+        return framed(kind, method + " " + path + " HTTP/1.1\r\n" + headers + length, body, false, wellFormed);
     }
 
-    private static Input framed(
-            String kind, String head, byte[] body, boolean endOfInput, boolean wellFormed) {
+    private static Input framed(String kind, String head, byte[] body, boolean endOfInput, boolean wellFormed) {
         var bytes = new ByteArrayOutputStream();
         bytes.writeBytes((head + "Host: localhost\r\nConnection: close\r\n\r\n").getBytes(UTF_8));
         bytes.writeBytes(body);
@@ -492,9 +422,7 @@ final class FuzzInputs {
     private Seed seedWithJson() {
         while (true) {
             Seed seed = pick(seeds);
-            if (seed.body().length > 1
-                    && seed.method().equals("PUT")
-                    && read(seed.body()) != null) {
+            if (seed.body().length > 1 && seed.method().equals("PUT") && read(seed.body()) != null) {
                 return seed;
             }
         }

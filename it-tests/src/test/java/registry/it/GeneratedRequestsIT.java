@@ -46,10 +46,9 @@ import registry.it.HostileRequests.Http2;
 import registry.it.HostileRequests.Route;
 
 /**
- * Sends combinations of transport, framing, route and client behavior to a server and a client
- * agent with small heaps. While the connections are open, the agent must stay within its budgets.
- * After they have closed, its heap, direct memory and file descriptors must return to their earlier
- * level.
+ * Sends combinations of transport, framing, route and client behavior to a server and a client agent with small heaps.
+ * While the connections are open, the agent must stay within its budgets. After they have closed, its heap, direct
+ * memory and file descriptors must return to their earlier level.
  *
  * <p>{@code -Dgenerated.only=REGEX} selects the cases of the sample whose description matches.
  */
@@ -69,10 +68,13 @@ final class GeneratedRequestsIT {
 
     private static final Usage MAX_LEFT = new Usage(new JvmFootprint(6 << 10, 3 << 10), 5);
 
-    private static final List<Framing> FRAMINGS =
-            Stream.<Framing>concat(Stream.of(Http1.values()), Stream.of(Http2.values())).toList();
+    private static final List<Framing> FRAMINGS = Stream.<Framing>concat(
+                    Stream.of(Http1.values()), Stream.of(Http2.values()))
+            .toList();
 
-    @TempDir static Path directory;
+    @TempDir
+    static Path directory;
+
     private static SSLSocketFactory tls;
     private static long sessionsIndex;
     private static final List<Target> targets = new ArrayList<>();
@@ -94,12 +96,7 @@ final class GeneratedRequestsIT {
         RESETS
     }
 
-    record Case(
-            boolean toServer,
-            Transport transport,
-            Framing framing,
-            Route route,
-            Behavior behavior) {
+    record Case(boolean toServer, Transport transport, Framing framing, Route route, Behavior behavior) {
         static Case of(Random random, Framing framing, Route route) {
             return new Case(
                     random.nextBoolean(),
@@ -134,16 +131,12 @@ final class GeneratedRequestsIT {
     static void start() throws Exception {
         System.out.println("seed " + SEED);
         Certificates certificates = Certificates.in(directory);
-        tls =
-                new TlsFiles(new TlsFile("ca", certificates.ca()), null, null)
-                        .load(TlsFiles.Trust.CA)
-                        .context()
-                        .getSocketFactory();
+        tls = new TlsFiles(new TlsFile("ca", certificates.ca()), null, null)
+                .load(TlsFiles.Trust.CA)
+                .context()
+                .getSocketFactory();
         int[] ports = Ports.free(6);
-        start(
-                AgentProcess.agent().denyByDefault("initial_management", HostileRequests.TOKEN),
-                ports,
-                certificates);
+        start(AgentProcess.agent().denyByDefault("initial_management", HostileRequests.TOKEN), ports, certificates);
         start(
                 AgentProcess.agent()
                         .denyByDefault("agent", HostileRequests.TOKEN)
@@ -156,12 +149,12 @@ final class GeneratedRequestsIT {
         var value = new byte[500_000];
         new Random(SEED).nextBytes(value);
         targets.getFirst().agent().put(HostileRequests.LARGE_VALUE, value);
-        sessionsIndex = targets.getFirst().agent().get("/v1/session/list").index().orElseThrow();
+        sessionsIndex =
+                targets.getFirst().agent().get("/v1/session/list").index().orElseThrow();
         // Load the classes of all routes, so that they do not look like a leak.
         for (Target target : targets) {
             for (Route route : Route.values()) {
-                Case warmUp =
-                        new Case(true, Transport.TLS, Http1.PLAIN, route, Behavior.HALF_CLOSES);
+                Case warmUp = new Case(true, Transport.TLS, Http1.PLAIN, route, Behavior.HALF_CLOSES);
                 try (var clients = new Clients(target, warmUp, 1)) {
                     clients.awaitClosed();
                 }
@@ -192,10 +185,8 @@ final class GeneratedRequestsIT {
         var random = new Random(SEED);
         return Stream.concat(
                         FRAMINGS.stream().map(framing -> Case.of(random, framing, Route.BLOCKING)),
-                        Stream.of(Route.values())
-                                .map(route -> Case.of(random, pickFraming(random), route)))
-                .filter(next ->
-                        next.toString().matches(System.getProperty("generated.only", ".*")));
+                        Stream.of(Route.values()).map(route -> Case.of(random, pickFraming(random), route)))
+                .filter(next -> next.toString().matches(System.getProperty("generated.only", ".*")));
     }
 
     static Stream<Case> everyFourthOfSample() {
@@ -221,9 +212,7 @@ final class GeneratedRequestsIT {
         var random = new Random(SEED);
         IntPredicate continues = Soak.rounds();
         for (int round = 0; continues.test(round); round++) {
-            verify(
-                    Case.of(random, pickFraming(random), pick(random, Route.values())),
-                    SOAK_CONNECTIONS);
+            verify(Case.of(random, pickFraming(random), pick(random, Route.values())), SOAK_CONNECTIONS);
         }
     }
 
@@ -279,13 +268,8 @@ final class GeneratedRequestsIT {
         Clients(Target target, Case tested, int maxCount) throws IOException {
             this.tested = tested;
             agent = target.agent();
-            byte[] request =
-                    HostileRequests.encode(tested.framing(), tested.route(), sessionsIndex);
-            int count =
-                    Math.clamp(
-                            (long) maxCount * MAX_BYTES_PER_CONNECTION / request.length,
-                            1,
-                            maxCount);
+            byte[] request = HostileRequests.encode(tested.framing(), tested.route(), sessionsIndex);
+            int count = Math.clamp((long) maxCount * MAX_BYTES_PER_CONNECTION / request.length, 1, maxCount);
             for (int n = 0; n < count; n++) {
                 SocketChannel channel = connect(target);
                 channels.add(channel);
@@ -293,11 +277,7 @@ final class GeneratedRequestsIT {
                     SSLSocket socket = handshake(channel);
                     start(channel, socket.getInputStream(), socket.getOutputStream(), request);
                 } else {
-                    start(
-                            channel,
-                            Channels.newInputStream(channel),
-                            Channels.newOutputStream(channel),
-                            request);
+                    start(channel, Channels.newInputStream(channel), Channels.newOutputStream(channel), request);
                 }
             }
         }
@@ -306,12 +286,10 @@ final class GeneratedRequestsIT {
             if (tested.transport() == Transport.UNIX) {
                 return SocketChannel.open(UnixDomainSocketAddress.of(target.socket()));
             }
-            int port =
-                    tested.transport() == Transport.TLS
-                            ? target.httpsPort()
-                            : target.agent().httpPort();
-            SocketChannel channel =
-                    SocketChannel.open().bind(new InetSocketAddress("127.0.1.1", 0));
+            int port = tested.transport() == Transport.TLS
+                    ? target.httpsPort()
+                    : target.agent().httpPort();
+            SocketChannel channel = SocketChannel.open().bind(new InetSocketAddress("127.0.1.1", 0));
             // With small buffers, a completed write means that the agent has read most of it.
             channel.setOption(StandardSocketOptions.SO_SNDBUF, 64 << 10);
             channel.setOption(StandardSocketOptions.SO_RCVBUF, 64 << 10);
@@ -322,8 +300,7 @@ final class GeneratedRequestsIT {
         private SSLSocket handshake(SocketChannel channel) throws IOException {
             var socket = (SSLSocket) tls.createSocket(channel.socket(), "localhost", 0, false);
             SSLParameters parameters = socket.getSSLParameters();
-            parameters.setApplicationProtocols(
-                    new String[] {tested.framing() instanceof Http2 ? "h2" : "http/1.1"});
+            parameters.setApplicationProtocols(new String[] {tested.framing() instanceof Http2 ? "h2" : "http/1.1"});
             // This cipher is the fastest without the JIT compiler's intrinsics.
             parameters.setCipherSuites(new String[] {"TLS_CHACHA20_POLY1305_SHA256"});
             socket.setSSLParameters(parameters);
@@ -331,21 +308,18 @@ final class GeneratedRequestsIT {
             return socket;
         }
 
-        private void start(
-                SocketChannel channel, InputStream in, OutputStream out, byte[] request) {
+        private void start(SocketChannel channel, InputStream in, OutputStream out, byte[] request) {
             if (tested.behavior() != Behavior.NEVER_READS && tested.behavior() != Behavior.STALLS) {
                 readers.add(threads.submit(() -> in.transferTo(OutputStream.nullOutputStream())));
             }
-            var _ =
-                    threads.submit(() -> {
-                        send(channel, out, request);
-                        return true;
-                    });
+            var _ = threads.submit(() -> {
+                send(channel, out, request);
+                return true;
+            });
         }
 
         /** Acts out the behavior. Fails if the agent closes the connection, which it may do. */
-        private void send(SocketChannel channel, OutputStream out, byte[] request)
-                throws IOException {
+        private void send(SocketChannel channel, OutputStream out, byte[] request) throws IOException {
             write(out, request, request.length - (tested.behavior() == Behavior.STALLS ? 1 : 0));
             switch (tested.behavior()) {
                 case STALLS, NEVER_READS -> {}
@@ -378,11 +352,10 @@ final class GeneratedRequestsIT {
         /** Waits until nothing more is sent and the agent is idle. */
         void awaitSent() {
             var previous = new AtomicReference<List<Object>>();
-            await().pollInterval(Duration.ofMillis(200))
-                    .until(() -> {
-                        List<Object> progress = List.of(sentBytes.get(), agent.stats().cpu());
-                        return progress.equals(previous.getAndSet(progress));
-                    });
+            await().pollInterval(Duration.ofMillis(200)).until(() -> {
+                List<Object> progress = List.of(sentBytes.get(), agent.stats().cpu());
+                return progress.equals(previous.getAndSet(progress));
+            });
         }
 
         /** Waits until the agent has closed the connections of the clients that read. */

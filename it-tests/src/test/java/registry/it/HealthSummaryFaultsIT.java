@@ -22,9 +22,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests the wording of {@code registry status} and of an already open web UI for maintenance,
- * warnings, flapping, failed servers and denied registrations. {@code DiagnosisIT} covers the
- * faults that make requests fail.
+ * Tests the wording of {@code registry status} and of an already open web UI for maintenance, warnings, flapping,
+ * failed servers and denied registrations. {@code DiagnosisIT} covers the faults that make requests fail.
  */
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
@@ -40,27 +39,26 @@ final class HealthSummaryFaultsIT {
     private static HttpServer backend;
 
     /**
-     * The error text that the backend of shop-1 returns with status 503. If the text is empty, the
-     * backend responds successfully.
+     * The error text that the backend of shop-1 returns with status 503. If the text is empty, the backend responds
+     * successfully.
      */
     private static volatile String backendError = "";
 
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
         Browser.assumeInstalled();
-        cluster =
-                Cluster.of(3)
-                        .clients(2)
-                        .with("ui_config", Map.of("enabled", true))
-                        .onLoopback()
-                        .start();
+        cluster = Cluster.of(3)
+                .clients(2)
+                .with("ui_config", Map.of("enabled", true))
+                .onLoopback()
+                .start();
         cluster.awaitMembers(5);
         uiNode = cluster.node("c1");
         otherNode = cluster.node("c2");
         backend = backend();
-        String check =
-                "\"Check\": {\"HTTP\": \"http://127.0.0.1:%d/\", \"Interval\": \"1s\", \"Timeout\": \"1s\"}";
-        registerService(uiNode, "shop-1", "shop", check.formatted(backend.getAddress().getPort()));
+        String check = "\"Check\": {\"HTTP\": \"http://127.0.0.1:%d/\", \"Interval\": \"1s\", \"Timeout\": \"1s\"}";
+        registerService(
+                uiNode, "shop-1", "shop", check.formatted(backend.getAddress().getPort()));
         registerService(
                 uiNode,
                 "search",
@@ -95,24 +93,19 @@ final class HealthSummaryFaultsIT {
     }
 
     private static HttpServer backend() throws IOException {
-        HttpServer server =
-                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
-        server.createContext(
-                "/",
-                exchange -> {
-                    byte[] body = backendError.getBytes(UTF_8);
-                    exchange.sendResponseHeaders(
-                            body.length == 0 ? 204 : 503, body.length == 0 ? -1 : body.length);
-                    exchange.getResponseBody().write(body);
-                    exchange.close();
-                });
+        server.createContext("/", exchange -> {
+            byte[] body = backendError.getBytes(UTF_8);
+            exchange.sendResponseHeaders(body.length == 0 ? 204 : 503, body.length == 0 ? -1 : body.length);
+            exchange.getResponseBody().write(body);
+            exchange.close();
+        });
         server.start();
         return server;
     }
 
-    private static void registerService(Node node, String id, String name, String extraFields)
-            throws Exception {
+    private static void registerService(Node node, String id, String name, String extraFields) throws Exception {
         node.put(
                 "/v1/agent/service/register",
                 "{\"ID\": \"%s\", \"Name\": \"%s\", %s}".formatted(id, name, extraFields));
@@ -123,14 +116,12 @@ final class HealthSummaryFaultsIT {
     }
 
     /**
-     * Waits until both the web UI and {@code registry status} report a fault with the given
-     * headline.
+     * Waits until both the web UI and {@code registry status} report a fault with the given headline.
      *
      * @param exit the expected exit code of {@code registry status}
      * @param details additional strings that the list of problems must contain
      */
-    private static void awaitReported(String headline, int exit, String... details)
-            throws IOException {
+    private static void awaitReported(String headline, int exit, String... details) throws IOException {
         long startNanos = System.nanoTime();
         browser.awaitText("h1", headline);
         System.out.printf("%5d ms: %s%n", (System.nanoTime() - startNanos) / 1_000_000, headline);
@@ -147,25 +138,17 @@ final class HealthSummaryFaultsIT {
 
     private static void awaitLogged(String level, String state) {
         String line = "\\[" + level + "].* cluster health changed: state=" + state;
-        await().untilAsserted(() ->
-                assertThat(cluster.awaitLeader().agent().log()).containsPattern(line));
+        await().untilAsserted(
+                        () -> assertThat(cluster.awaitLeader().agent().log()).containsPattern(line));
     }
 
     @Test
     void reportsServiceDownWhenNoInstanceIsAvailable() throws Exception {
         setMaintenance(otherNode, "shop-2", true);
-        awaitReported(
-                "shop is partly in maintenance",
-                WARNING,
-                "kernel update",
-                "-disable -service=shop-2");
+        awaitReported("shop is partly in maintenance", WARNING, "kernel update", "-disable -service=shop-2");
         awaitLogged("INFO", "maintenance");
         backendError = "out of memory";
-        awaitReported(
-                "shop is down",
-                CRITICAL,
-                "0 of 2 instances passing, 1 in maintenance",
-                backendError);
+        awaitReported("shop is down", CRITICAL, "0 of 2 instances passing, 1 in maintenance", backendError);
         awaitLogged("WARN", "down");
         backendError = "";
         setMaintenance(uiNode, "shop-1", true);
@@ -201,18 +184,12 @@ final class HealthSummaryFaultsIT {
             assertThat(output).doesNotContain(leader.name() + " is running");
             return output.contains("unreachable");
         });
-        awaitReported(
-                leader.name() + " is unreachable",
-                WARNING,
-                "one more failure will cause a loss of quorum");
+        awaitReported(leader.name() + " is unreachable", WARNING, "one more failure will cause a loss of quorum");
         browser.awaitText(".change", "Elected leader");
-        assertThat(cluster.awaitLeader().agent().log())
-                .containsPattern("leader election won: .* sent no heartbeat");
+        assertThat(cluster.awaitLeader().agent().log()).containsPattern("leader election won: .* sent no heartbeat");
         browser.awaitText(".total", "No spare server");
         browser.open(uiNode.client().agent() + "/ui/#/cluster");
-        browser.awaitText(
-                "[aria-label=Servers] tbody tr:has(.critical) [data-label='Last contact']",
-                "Unknown");
+        browser.awaitText("[aria-label=Servers] tbody tr:has(.critical) [data-label='Last contact']", "Unknown");
         leader.restart();
     }
 
@@ -229,8 +206,7 @@ final class HealthSummaryFaultsIT {
         browser.awaitText(".name-cell", "search");
         browser.awaitText("[role=alert]", "The cluster has no leader");
         browser.awaitText("[role=alert]", "Start s1 and s2");
-        assertThat(uiNode.cli("why", "search").all())
-                .contains("no leader", "Start s1 and s2", "search is healthy");
+        assertThat(uiNode.cli("why", "search").all()).contains("no leader", "Start s1 and s2", "search is healthy");
         await().until(() -> cluster.node("s3").agent().log().contains("The cluster has no leader"));
         cluster.restart(dead);
     }
@@ -246,12 +222,11 @@ final class HealthSummaryFaultsIT {
 
     @Test
     void requiresTokenAndReportsDeniedRegistration() throws Exception {
-        try (AgentProcess withAcls =
-                AgentProcess.agent()
-                        .with("ui_config", Map.of("enabled", true))
-                        .denyByDefault("initial_management", "root")
-                        .with("service", Map.of("name", "web"))
-                        .start()) {
+        try (AgentProcess withAcls = AgentProcess.agent()
+                .with("ui_config", Map.of("enabled", true))
+                .denyByDefault("initial_management", "root")
+                .with("service", Map.of("name", "web"))
+                .start()) {
             browser.open("http://" + withAcls.http() + "/ui/");
             browser.awaitText("h1", "Sign in");
             Launcher.Result withoutToken = withAcls.cli("status");
@@ -262,8 +237,7 @@ final class HealthSummaryFaultsIT {
             browser.press("Enter");
             browser.awaitText("h1", "Failed to register service web on n1");
             await().untilAsserted(() ->
-                    assertThat(withAcls.cli("status", "-token=root").all())
-                            .contains("web on n1: permission denied"));
+                    assertThat(withAcls.cli("status", "-token=root").all()).contains("web on n1: permission denied"));
         }
     }
 }

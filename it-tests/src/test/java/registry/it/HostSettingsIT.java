@@ -24,19 +24,19 @@ import registry.api.json.Json;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Tests how an agent interacts with its host: inherited process settings, endpoints that support
- * only TLS 1.0, and host names whose address changes.
+ * Tests how an agent interacts with its host: inherited process settings, endpoints that support only TLS 1.0, and host
+ * names whose address changes.
  */
 final class HostSettingsIT {
-    private static final String DEFINITIONS =
-            """
+    private static final String DEFINITIONS = """
             {"enable_local_script_checks": true, "checks": [
               {"id": "env", "name": "env", "args": ["env"], "interval": "1s"},
               {"id": "old", "name": "old", "http": "https://127.0.0.1:8443/", "tls_skip_verify": true, "interval": "1s"},
               {"id": "moved", "name": "moved", "tcp": "moved.test:8500", "interval": "1s"}]}
             """;
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @Test
     @RequiresPrograms({"curl", "jq", "openssl"})
@@ -52,16 +52,14 @@ final class HostSettingsIT {
         Path log = directory.resolve("log");
         sandbox.sh("echo 127.0.0.1 moved.test >/etc/hosts");
         Certificates certificates = Certificates.in(directory);
-        Process appliance =
-                sandbox.start(
-                        "openssl s_server -accept 8443 -tls1 -cipher ALL:@SECLEVEL=0 -www -cert %s -key %s"
-                                .formatted(certificates.agent(), certificates.agentKey()),
-                        directory.resolve("appliance"));
-        Process agent =
-                sandbox.start(
-                        "env -u LC_ALL LANG=de_DE.UTF-8 LANGUAGE=de JAVA_TOOL_OPTIONS=-XX:NoSuchFlag %s agent -dev -config-file %s"
-                                .formatted(Launcher.registry(), file),
-                        log);
+        Process appliance = sandbox.start(
+                "openssl s_server -accept 8443 -tls1 -cipher ALL:@SECLEVEL=0 -www -cert %s -key %s"
+                        .formatted(certificates.agent(), certificates.agentKey()),
+                directory.resolve("appliance"));
+        Process agent = sandbox.start(
+                "env -u LC_ALL LANG=de_DE.UTF-8 LANGUAGE=de JAVA_TOOL_OPTIONS=-XX:NoSuchFlag %s agent -dev -config-file %s"
+                        .formatted(Launcher.registry(), file),
+                log);
         try (sandbox) {
             await().untilAsserted(() -> {
                 assertThat(checks(sandbox, ".env.Output").lines())
@@ -86,8 +84,8 @@ final class HostSettingsIT {
     }
 
     /**
-     * The launcher enables TLS 1.0 for health checks. That must not weaken the JWKS download. The
-     * server returns an HTML page, so a successful download ends with a parse error.
+     * The launcher enables TLS 1.0 for health checks. That must not weaken the JWKS download. The server returns an
+     * HTML page, so a successful download ends with a parse error.
      */
     @ParameterizedTest
     @CsvSource({
@@ -97,16 +95,14 @@ final class HostSettingsIT {
         "tls1_2, false, false, SSLHandshakeException"
     })
     @RequiresPrograms("openssl")
-    void jwksDownloadRequiresTls12AndTrustedCa(
-            String protocol, boolean hostHasCa, boolean methodHasCa, String error)
+    void jwksDownloadRequiresTls12AndTrustedCa(String protocol, boolean hostHasCa, boolean methodHasCa, String error)
             throws Exception {
         Certificates certificates = Certificates.in(directory);
         int port = Ports.free(1)[0];
         Process provider = startTlsServer(certificates, port, "-www -" + protocol);
-        try (AgentProcess agent =
-                agentWithAcls()
-                        .environment("SSL_CERT_FILE", hostHasCa ? certificates.ca().toString() : "")
-                        .start()) {
+        try (AgentProcess agent = agentWithAcls()
+                .environment("SSL_CERT_FILE", hostHasCa ? certificates.ca().toString() : "")
+                .start()) {
             String url = "https://127.0.0.1:" + port + "/";
             String ca = methodHasCa ? Files.readString(certificates.ca()) : "";
             assertThat(jwksFailure(agent, url, ca)).contains(error);
@@ -120,31 +116,24 @@ final class HostSettingsIT {
         }
     }
 
-    /**
-     * The addresses are multicast addresses, to which a direct TCP connection fails without a
-     * packet.
-     */
+    /** The addresses are multicast addresses, to which a direct TCP connection fails without a packet. */
     @Test
     void jwksDownloadUsesProxyUnlessExemptAndFollowsNoRedirect() throws Exception {
         HttpServer proxy = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
         Set<String> requested = ConcurrentHashMap.newKeySet();
-        proxy.createContext(
-                "/",
-                exchange -> {
-                    requested.add(exchange.getRequestURI().toString());
-                    exchange.getResponseHeaders().add("Location", "/moved");
-                    exchange.sendResponseHeaders(302, -1);
-                    exchange.close();
-                });
+        proxy.createContext("/", exchange -> {
+            requested.add(exchange.getRequestURI().toString());
+            exchange.getResponseHeaders().add("Location", "/moved");
+            exchange.sendResponseHeaders(302, -1);
+            exchange.close();
+        });
         proxy.start();
-        try (AgentProcess agent =
-                agentWithAcls()
-                        .environment("HTTP_PROXY", "127.0.0.1:" + proxy.getAddress().getPort())
-                        .environment("NO_PROXY", "224.0.0.2")
-                        .start()) {
+        try (AgentProcess agent = agentWithAcls()
+                .environment("HTTP_PROXY", "127.0.0.1:" + proxy.getAddress().getPort())
+                .environment("NO_PROXY", "224.0.0.2")
+                .start()) {
             assertThat(jwksFailure(agent, "http://224.0.0.1/keys", "")).contains("status 302");
-            assertThat(jwksFailure(agent, "http://224.0.0.2/keys", ""))
-                    .contains("ConnectException");
+            assertThat(jwksFailure(agent, "http://224.0.0.2/keys", "")).contains("ConnectException");
             assertThat(requested).containsExactly("http://224.0.0.1/keys");
         } finally {
             proxy.stop(0);
@@ -158,18 +147,16 @@ final class HostSettingsIT {
     void cloudLookupRequiresTls12(String protocol, String error) throws Exception {
         Certificates certificates = Certificates.in(directory);
         int port = Ports.free(1)[0];
-        String entry =
-                "provider=aws tag_key=role region=r access_key_id=KEY secret_access_key=SECRET "
-                        + "endpoint=https://127.0.0.1:"
-                        + port;
-        List<String> command =
-                List.of(
-                        Launcher.registry().toString(),
-                        "validate",
-                        "-from-consul",
-                        "-bind=127.0.0.1",
-                        "-data-dir=" + directory.resolve("data"),
-                        "-retry-join=" + entry);
+        String entry = "provider=aws tag_key=role region=r access_key_id=KEY secret_access_key=SECRET "
+                + "endpoint=https://127.0.0.1:"
+                + port;
+        List<String> command = List.of(
+                Launcher.registry().toString(),
+                "validate",
+                "-from-consul",
+                "-bind=127.0.0.1",
+                "-data-dir=" + directory.resolve("data"),
+                "-retry-join=" + entry);
         Process api = startTlsServer(certificates, port, "-rev -" + protocol);
         try {
             var environment = Map.of("SSL_CERT_FILE", certificates.ca().toString());
@@ -184,11 +171,9 @@ final class HostSettingsIT {
                 .denyByDefault("initial_management", UUID.randomUUID().toString());
     }
 
-    private static Process startTlsServer(Certificates certificates, int port, String options)
-            throws IOException {
-        String command =
-                "openssl s_server -accept 127.0.0.1:%d %s -cipher ALL:@SECLEVEL=0 -cert %s -key %s"
-                        .formatted(port, options, certificates.agent(), certificates.agentKey());
+    private static Process startTlsServer(Certificates certificates, int port, String options) throws IOException {
+        String command = "openssl s_server -accept 127.0.0.1:%d %s -cipher ALL:@SECLEVEL=0 -cert %s -key %s"
+                .formatted(port, options, certificates.agent(), certificates.agentKey());
         Process server = new ProcessBuilder(command.split(" ")).start();
         assertThat(server.inputReader().lines().anyMatch("ACCEPT"::equals)).isTrue();
         return server;
@@ -199,7 +184,10 @@ final class HostSettingsIT {
         String name = UUID.randomUUID().toString();
         var config = Map.of("JWKSURL", url, "JWKSCACert", ca);
         byte[] method = Json.write(Map.of("Name", name, "Type", "jwt", "Config", config));
-        assertThat(agent.client().put("/v1/acl/auth-method", method, WAIT_TIMEOUT).isOk()).isTrue();
+        assertThat(agent.client()
+                        .put("/v1/acl/auth-method", method, WAIT_TIMEOUT)
+                        .isOk())
+                .isTrue();
 
         // The header is {"alg":"RS256"}. The login fetches the keys to check the signature.
         String jwt = "eyJhbGciOiJSUzI1NiJ9.e30.c2ln";
@@ -208,17 +196,19 @@ final class HostSettingsIT {
 
         String failure = "failed to fetch JWKS: auth_method=" + name;
         await().until(() -> agent.log().contains(failure));
-        return agent.log().lines().filter(line -> line.contains(failure)).findFirst().orElseThrow();
+        return agent.log()
+                .lines()
+                .filter(line -> line.contains(failure))
+                .findFirst()
+                .orElseThrow();
     }
 
     /**
-     * A script that writes its own environment variables, resource limits and signal masks to a
-     * file. It omits the variables that the shell itself sets, such as {@code PWD}. It also omits
-     * signal 33, which glibc reserves and handles differently in {@code fork} and {@code
-     * posix_spawn}.
+     * A script that writes its own environment variables, resource limits and signal masks to a file. It omits the
+     * variables that the shell itself sets, such as {@code PWD}. It also omits signal 33, which glibc reserves and
+     * handles differently in {@code fork} and {@code posix_spawn}.
      */
-    private static final String PROBE =
-            """
+    private static final String PROBE = """
             #!/bin/sh
             { env | grep -Ev '^(_|PWD|OLDPWD|SHLVL)=' | sort
               ulimit -Sa; nice; cat /proc/self/oom_score_adj; grep ^SigBlk /proc/self/status
@@ -230,38 +220,28 @@ final class HostSettingsIT {
     void scriptChecksInheritSettingsOfParentProcess() throws Exception {
         Path probe = script("probe", PROBE);
         Path consul = Files.createSymbolicLink(directory.resolve("consul"), Launcher.registry());
-        Path wrapper =
-                script(
-                        "starter",
-                        // Run the probe once to record the expected settings. Script checks get the
-                        // default handling of SIGHUP and SIGINT even if the agent was started under
-                        // nohup, so reset both signals for this run too. They do not get the
-                        // agent's JVM options.
-                        "#!/bin/sh\nulimit -Sn 1000; env --default-signal=HUP,INT -u REGISTRY_JAVA_OPTS %s %s/wanted\nexec %s \"$@\"\n"
-                                .formatted(probe, directory, consul));
-        var check =
-                Map.of(
-                        "name",
-                        "c",
-                        "interval",
-                        "1s",
-                        "args",
-                        List.of("" + probe, directory + "/got"));
-        try (AgentProcess agent =
-                AgentProcess.agent()
-                        .command(wrapper)
-                        .environment("REGISTRY_JAVA_OPTS", "-Xms32m")
-                        .with("enable_local_script_checks", true)
-                        .with("check", check)
-                        .with("log_json", true)
-                        .start()) {
+        Path wrapper = script(
+                "starter",
+                // Run the probe once to record the expected settings. Script checks get the
+                // default handling of SIGHUP and SIGINT even if the agent was started under
+                // nohup, so reset both signals for this run too. They do not get the
+                // agent's JVM options.
+                "#!/bin/sh\nulimit -Sn 1000; env --default-signal=HUP,INT -u REGISTRY_JAVA_OPTS %s %s/wanted\nexec %s \"$@\"\n"
+                        .formatted(probe, directory, consul));
+        var check = Map.of("name", "c", "interval", "1s", "args", List.of("" + probe, directory + "/got"));
+        try (AgentProcess agent = AgentProcess.agent()
+                .command(wrapper)
+                .environment("REGISTRY_JAVA_OPTS", "-Xms32m")
+                .with("enable_local_script_checks", true)
+                .with("check", check)
+                .with("log_json", true)
+                .start()) {
             Path actual = directory.resolve("got");
             await().until(() -> Files.exists(actual));
             assertThat(actual).hasSameTextualContentAs(directory.resolve("wanted"));
             Path process = Path.of("/proc/" + agent.pid());
             assertThat(process.resolve("comm")).hasContent("consul");
-            assertThat(Files.readString(process.resolve("cmdline")))
-                    .startsWith(consul + "\0agent\0-config-file\0");
+            assertThat(Files.readString(process.resolve("cmdline"))).startsWith(consul + "\0agent\0-config-file\0");
             assertThat(agent.log().lines()).isNotEmpty().allMatch(line -> line.startsWith("{\"@"));
         }
     }

@@ -68,12 +68,7 @@ final class HostileRequests {
 
         String http1(String... headers) {
             return "%s %s HTTP/1.1\r\nHost: %s\r\nX-Consul-Token: %s\r\n%s\r\n"
-                    .formatted(
-                            method,
-                            target,
-                            host,
-                            token,
-                            repeat(headers.length, n -> headers[n] + "\r\n"));
+                    .formatted(method, target, host, token, repeat(headers.length, n -> headers[n] + "\r\n"));
         }
 
         /** Returns a HEADERS frame with additional fields, given as names and values. */
@@ -100,8 +95,7 @@ final class HostileRequests {
             String chunked = route.http1("Transfer-Encoding: chunked");
             return switch (this) {
                 case PLAIN -> route.http1("Accept-Encoding: gzip");
-                case PADDED_HEADER ->
-                        route.http1("X: a" + " ".repeat(1_000_000), "Content-Length: 1") + "x";
+                case PADDED_HEADER -> route.http1("X: a" + " ".repeat(1_000_000), "Content-Length: 1") + "x";
                 case BODY -> route.http1("Content-Length: 400000") + "x".repeat(400_000);
                 case TINY_CHUNKS -> chunked + "1\r\nx\r\n".repeat(20_000) + "0\r\n\r\n";
                 case CHUNK_EXTENSION -> chunked + "1;" + "a".repeat(500_000) + "\r\nx\r\n0\r\n\r\n";
@@ -151,21 +145,23 @@ final class HostileRequests {
                     String filler = frame(UNKNOWN_TYPE, 0, 0, "x".repeat(16_365));
                     yield empty + eachStream(id -> (padding(id) + filler).repeat(4));
                 }
-                case TINY_FRAMES -> open + eachStream(id -> frame(DATA, 0, id, "x").repeat(1_000));
+                case TINY_FRAMES ->
+                    open + eachStream(id -> frame(DATA, 0, id, "x").repeat(1_000));
                 case TRAILERS -> open + eachStream(id -> trailers(id, 900));
-                case REPEATED_TRAILERS -> open + eachStream(id -> trailers(id, 1).repeat(1_500));
+                case REPEATED_TRAILERS ->
+                    open + eachStream(id -> trailers(id, 1).repeat(1_500));
                 case OVERLONG_BODY ->
-                        eachStream(id -> route.http2(id, 0, "content-length", "1"))
-                                + more()
-                                + eachStream(id -> frame(DATA, 0, id, "xx"));
-                case REJECTED ->
-                        windowSize(0) + eachStream(id -> route.http2(id, END_STREAM, expect()));
+                    eachStream(id -> route.http2(id, 0, "content-length", "1"))
+                            + more()
+                            + eachStream(id -> frame(DATA, 0, id, "xx"));
+                case REJECTED -> windowSize(0) + eachStream(id -> route.http2(id, END_STREAM, expect()));
                 case UNKNOWN_SETTINGS -> complete + repeat(1_000, HostileRequests::unknownSettings);
                 case WINDOW_UPDATES ->
-                        complete
-                                + downloads()
-                                + frame(WINDOW_UPDATE, 0, 0, int32(1)).repeat(150_000);
-                case PINGS -> complete + downloads() + frame(PING, 0, 0, "12345678").repeat(3_900);
+                    complete
+                            + downloads()
+                            + frame(WINDOW_UPDATE, 0, 0, int32(1)).repeat(150_000);
+                case PINGS ->
+                    complete + downloads() + frame(PING, 0, 0, "12345678").repeat(3_900);
                 case GOING_AWAY -> complete + frame(GOAWAY, 0, 0, int32(0) + int32(0));
             };
         }
@@ -204,11 +200,7 @@ final class HostileRequests {
     }
 
     private static String unknownSettings(int batch) {
-        return frame(
-                SETTINGS,
-                0,
-                0,
-                repeat(64, n -> int32(100 + 64 * batch + n).substring(2) + int32(999)));
+        return frame(SETTINGS, 0, 0, repeat(64, n -> int32(100 + 64 * batch + n).substring(2) + int32(999)));
     }
 
     private static String padding(int stream) {
@@ -217,7 +209,10 @@ final class HostileRequests {
 
     private static String trailers(int stream, int fields) {
         return frame(
-                HEADERS, END_STREAM | END_HEADERS, stream, hpack(List.of("a", "b")).repeat(fields));
+                HEADERS,
+                END_STREAM | END_HEADERS,
+                stream,
+                hpack(List.of("a", "b")).repeat(fields));
     }
 
     /** Encodes names and values of fewer than 127 bytes as literals (RFC 7541, section 6.2.2). */

@@ -26,10 +26,7 @@ import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 import registry.testsupport.RequiresPrograms;
 
-/**
- * Tests an agent that is reachable only over HTTPS and a Unix socket, configured as in
- * docs/guides/tls.md.
- */
+/** Tests an agent that is reachable only over HTTPS and a Unix socket, configured as in docs/guides/tls.md. */
 final class HttpsIT {
     @Test
     void commandsAndWatchesWorkWithoutPlainHttp(@TempDir Path directory) throws Exception {
@@ -37,51 +34,41 @@ final class HttpsIT {
         int port = Ports.free(1)[0];
         Path socket = directory.resolve("s");
         Path watched = directory.resolve("watched");
-        var setup =
-                certificates
-                        .addTo(AgentProcess.agent())
-                        .with("enable_agent_tls_for_checks", true)
-                        .with(
-                                "check",
-                                Map.of(
-                                        "id",
-                                        "own-api",
-                                        "name",
-                                        "own-api",
-                                        "http",
-                                        "https://127.0.0.1:" + port + "/v1/status/leader",
-                                        "interval",
-                                        "1s"))
-                        .with("addresses", Map.of("http", "unix://" + socket))
-                        .with(
-                                "watches",
-                                List.of(
-                                        Map.of(
-                                                "type",
-                                                "key",
-                                                "key",
-                                                "a",
-                                                "args",
-                                                List.of("sh", "-c", "cat >> " + watched))))
-                        .httpsPort(port);
+        var setup = certificates
+                .addTo(AgentProcess.agent())
+                .with("enable_agent_tls_for_checks", true)
+                .with(
+                        "check",
+                        Map.of(
+                                "id",
+                                "own-api",
+                                "name",
+                                "own-api",
+                                "http",
+                                "https://127.0.0.1:" + port + "/v1/status/leader",
+                                "interval",
+                                "1s"))
+                .with("addresses", Map.of("http", "unix://" + socket))
+                .with(
+                        "watches",
+                        List.of(Map.of("type", "key", "key", "a", "args", List.of("sh", "-c", "cat >> " + watched))))
+                .httpsPort(port);
         try (AgentProcess agent = setup.prepare();
                 var local = new RegistryClient(RegistryClient.socket(socket), null)) {
             agent.spawn();
             await().ignoreExceptions()
-                    .until(() ->
-                            local.get("/v1/status/leader", Duration.ofSeconds(10)).text().length()
-                                    > 2);
+                    .until(() -> local.get("/v1/status/leader", Duration.ofSeconds(10))
+                                    .text()
+                                    .length()
+                            > 2);
             Map<String, String> secure = new HashMap<>(certificates.variables());
             secure.put("CONSUL_HTTP_ADDR", "https://127.0.0.1:" + port);
-            assertThat(registry(secure, "kv", "put", "a", "one").all())
-                    .isEqualTo("Success! Data written to: a\n");
+            assertThat(registry(secure, "kv", "put", "a", "one").all()).isEqualTo("Success! Data written to: a\n");
             await().until(() ->
-                    Files.exists(watched)
-                            && Files.readString(watched).contains("\"Value\":\"b25l\""));
-            await().until(() ->
-                    local.get("/v1/health/state/passing", Duration.ofSeconds(10))
-                            .text()
-                            .contains("own-api"));
+                    Files.exists(watched) && Files.readString(watched).contains("\"Value\":\"b25l\""));
+            await().until(() -> local.get("/v1/health/state/passing", Duration.ofSeconds(10))
+                    .text()
+                    .contains("own-api"));
             Map<String, String> unix = Map.of("CONSUL_HTTP_ADDR", "unix://" + socket);
             assertThat(registry(unix, "kv", "get", "a").out()).isEqualTo("one\n");
             secure.remove("CONSUL_CLIENT_CERT");
@@ -89,8 +76,7 @@ final class HttpsIT {
             secure.put("SSL_CERT_FILE", secure.remove("CONSUL_CACERT"));
             Launcher.Result rejected = registry(secure, "kv", "get", "a");
             assertThat(rejected.exit()).isEqualTo(1);
-            assertThat(rejected.err())
-                    .contains("client certificate", "-client-cert", "-client-key");
+            assertThat(rejected.err()).contains("client certificate", "-client-cert", "-client-key");
 
             // Checks follow a changed path, so the old file no longer matters.
             Path moved = Files.copy(certificates.ca(), directory.resolve("moved-ca.pem"));
@@ -106,10 +92,9 @@ final class HttpsIT {
                             "1s"));
             Files.writeString(certificates.ca(), Files.readString(certificates.cli()));
             assertThat(registry(unix, "reload").exit()).isZero();
-            await().until(() ->
-                    local.get("/v1/health/state/passing", Duration.ofSeconds(10))
-                            .text()
-                            .contains("after-reload"));
+            await().until(() -> local.get("/v1/health/state/passing", Duration.ofSeconds(10))
+                    .text()
+                    .contains("after-reload"));
         }
     }
 
@@ -155,19 +140,16 @@ final class HttpsIT {
     @Test
     @Tag("jvm")
     void connectionSurvivesKeyUpdatesOfTheAgent(@TempDir Path directory) throws Exception {
-        Path security =
-                Files.writeString(
-                        directory.resolve("java.security"),
-                        "jdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^18, ChaCha20-Poly1305 KeyUpdate 2^18");
+        Path security = Files.writeString(
+                directory.resolve("java.security"),
+                "jdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^18, ChaCha20-Poly1305 KeyUpdate 2^18");
         Certificates certificates = Certificates.in(directory);
         int port = Ports.free(1)[0];
-        var setup =
-                certificates
-                        .addTo(AgentProcess.agent())
-                        .with("verify_incoming_https", false)
-                        .httpsPort(port)
-                        .environment(
-                                "REGISTRY_JAVA_OPTS", "-Djava.security.properties=" + security);
+        var setup = certificates
+                .addTo(AgentProcess.agent())
+                .with("verify_incoming_https", false)
+                .httpsPort(port)
+                .environment("REGISTRY_JAVA_OPTS", "-Djava.security.properties=" + security);
         var ca = new TlsFile("ca", certificates.ca());
         SSLContext tls = new TlsFiles(ca, null, null).load(TlsFiles.Trust.CA).context();
         var key = HttpRequest.newBuilder(URI.create("https://127.0.0.1:" + port + "/v1/kv/a?raw"));
@@ -180,7 +162,8 @@ final class HttpsIT {
                     for (int n = 0; n < 8; n++) {
                         assertThat(client.send(upload, BodyHandlers.ofString()).statusCode())
                                 .isEqualTo(200);
-                        assertThat(client.send(key.build(), BodyHandlers.ofString()).body())
+                        assertThat(client.send(key.build(), BodyHandlers.ofString())
+                                        .body())
                                 .isEqualTo(value);
                     }
                 }

@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests that a frozen {@code CrashableDisk} blocks writes, and that the disk is thawed and removed
- * if the test JVM is killed.
+ * Tests that a frozen {@code CrashableDisk} blocks writes, and that the disk is thawed and removed if the test JVM is
+ * killed.
  */
 @Tag("soak")
 final class HungDiskIT {
@@ -35,10 +35,12 @@ final class HungDiskIT {
         Process test = new ProcessBuilder(java, "-cp", classPath, getClass().getName()).start();
         try {
             Path mountPoint = Path.of(test.inputReader().readLine());
-            Process writer =
-                    new ProcessBuilder(List.of("touch", mountPoint.resolve("file").toString()))
-                            .start();
-            assertThat(writer.waitFor(300, TimeUnit.MILLISECONDS)).as("write finished").isFalse();
+            Process writer = new ProcessBuilder(
+                            List.of("touch", mountPoint.resolve("file").toString()))
+                    .start();
+            assertThat(writer.waitFor(300, TimeUnit.MILLISECONDS))
+                    .as("write finished")
+                    .isFalse();
 
             test.destroyForcibly();
 

@@ -13,25 +13,25 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests unmodified third-party Java clients against an agent with ACLs enabled. This test covers
- * only client libraries that Maven can download. {@code make interop} covers all clients.
+ * Tests unmodified third-party Java clients against an agent with ACLs enabled. This test covers only client libraries
+ * that Maven can download. {@code make interop} covers all clients.
  */
 @Tag("soak")
 final class InteropIT {
     private static final List<String> CLIENTS = List.of("kiwiproject", "ecwid", "vertx");
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @Test
     void thirdPartyClientsWorkUnmodified() throws Exception {
         var command = new ArrayList<>(List.of("dev/test/interop.sh"));
         command.addAll(CLIENTS);
         Path output = directory.resolve("interop.log");
-        var builder =
-                new ProcessBuilder(command)
-                        .directory(Path.of("..").toFile())
-                        .redirectErrorStream(true)
-                        .redirectOutput(output.toFile());
+        var builder = new ProcessBuilder(command)
+                .directory(Path.of("..").toFile())
+                .redirectErrorStream(true)
+                .redirectOutput(output.toFile());
         builder.environment().put("INTEROP_OVER", "acl");
         Launcher.addJavaOptions(builder);
         Process run = builder.start();

@@ -19,11 +19,10 @@ import registry.testsupport.RequiresPrograms;
 @RequiresPrograms("haproxy")
 final class JavaUpdateIT {
     /**
-     * Creates a runtime in $2 from links to the one in $1. The files from whose real paths Java
-     * derives its home directory are copied.
+     * Creates a runtime in $2 from links to the one in $1. The files from whose real paths Java derives its home
+     * directory are copied.
      */
-    private static final String COPY_RUNTIME =
-            """
+    private static final String COPY_RUNTIME = """
             cp -Rs "$1/." "$2"
             for file in bin/java lib/libjli.so lib/server/libjvm.so; do
                 cp --remove-destination "$1/$file" "$2/$file"
@@ -31,11 +30,10 @@ final class JavaUpdateIT {
             """;
 
     /**
-     * Loading these must not read an environment variable, because that would fix the mechanism for
-     * starting processes before the agent has chosen it.
+     * Loading these must not read an environment variable, because that would fix the mechanism for starting processes
+     * before the agent has chosen it.
      */
-    private static final String OTHER_DEFINITIONS =
-            """
+    private static final String OTHER_DEFINITIONS = """
             advertise_addr = "{{ GetAllInterfaces | include \\"network\\" \\"127.0.0.1/32\\" | attr \\"address\\" }}"
             checks = [
               {name = "docker", docker_container_id = "x", args = ["true"], interval = "1h"},
@@ -48,16 +46,18 @@ final class JavaUpdateIT {
             watches = [{type = "health", handler_type = "http", http_handler_config {path = "https://127.0.0.1:1/"}}]
             """;
 
-    private static final String HAPROXY_CONFIG =
-            """
+    private static final String HAPROXY_CONFIG = """
             agents: [http://%s]
             data_dir: data
             haproxy: {config: haproxy.cfg, socket: admin.sock}
             services: {web: {bind: "127.0.0.1:%d"}}
             """;
 
-    @TempDir private Path directory;
-    @TempDir private Path runtime;
+    @TempDir
+    private Path directory;
+
+    @TempDir
+    private Path runtime;
 
     @Test
     void clientAgentAndControllerKeepStartingProcessesButServerDoesNot() throws Exception {
@@ -66,16 +66,16 @@ final class JavaUpdateIT {
         assertThat(Launcher.run(copy, Map.of(), "").all()).isEmpty();
         Path runs = Files.createFile(directory.resolve("runs"));
         try (AgentProcess server = agentWithScript("true").start();
-                AgentProcess client =
-                        agentWithScript("echo >>" + runs)
-                                .with("server", false)
-                                .without("bootstrap_expect")
-                                .arguments("-hcl", OTHER_DEFINITIONS)
-                                .prepare()) {
+                AgentProcess client = agentWithScript("echo >>" + runs)
+                        .with("server", false)
+                        .without("bootstrap_expect")
+                        .arguments("-hcl", OTHER_DEFINITIONS)
+                        .prepare()) {
             client.spawn();
             Process controller = startController(server);
             try {
-                await().untilAsserted(() -> assertThat(runs).as(client.logTail()).isNotEmptyFile());
+                await().untilAsserted(
+                                () -> assertThat(runs).as(client.logTail()).isNotEmptyFile());
                 await().until(() -> server.get("/v1/agent/checks").text().contains("passing"));
                 await().until(() -> log().contains("started HAProxy"));
 
@@ -104,18 +104,11 @@ final class JavaUpdateIT {
     }
 
     private Process startController(AgentProcess agent) throws IOException {
-        Path config =
-                Files.writeString(
-                        directory.resolve("lb.yaml"),
-                        HAPROXY_CONFIG.formatted(agent.http(), Ports.free(1)[0]));
-        var builder =
-                new ProcessBuilder(
-                                Launcher.registryHaproxy().toString(),
-                                "run",
-                                "-exec",
-                                "-config=" + config)
-                        .redirectErrorStream(true)
-                        .redirectOutput(directory.resolve("log").toFile());
+        Path config = Files.writeString(
+                directory.resolve("lb.yaml"), HAPROXY_CONFIG.formatted(agent.http(), Ports.free(1)[0]));
+        var builder = new ProcessBuilder(Launcher.registryHaproxy().toString(), "run", "-exec", "-config=" + config)
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve("log").toFile());
         Launcher.removeConsulVariables(builder);
         builder.environment().put("REGISTRY_JAVA", runtime.toString());
         Process process = builder.start();

@@ -36,8 +36,7 @@ public record JvmFootprint(long heapKib, long directKib) {
     }
 
     boolean isWithin(JvmFootprint before, JvmFootprint growth) {
-        return heapKib <= before.heapKib + growth.heapKib
-                && directKib <= before.directKib + growth.directKib;
+        return heapKib <= before.heapKib + growth.heapKib && directKib <= before.directKib + growth.directKib;
     }
 
     /** Returns the size of the live objects in any JVM. This needs no JVM option. */
@@ -56,8 +55,7 @@ public record JvmFootprint(long heapKib, long directKib) {
         Path socket = Path.of("/tmp/.java_pid" + pid);
         if (ATTACHED.add(pid)) {
             String jcmd = System.getProperty("java.home") + "/bin/jcmd";
-            Launcher.Result result =
-                    Launcher.run(List.of(jcmd, Long.toString(pid), "VM.uptime"), Map.of(), "");
+            Launcher.Result result = Launcher.run(List.of(jcmd, Long.toString(pid), "VM.uptime"), Map.of(), "");
             assertThat(result.exit()).as(result.all()).isZero();
         }
         try (var channel = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {

@@ -16,10 +16,7 @@ import java.util.function.IntPredicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/**
- * Kills an agent under heavy registration load and verifies that every acknowledged write survives
- * the restart.
- */
+/** Kills an agent under heavy registration load and verifies that every acknowledged write survives the restart. */
 final class KillNineIT {
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -41,11 +38,10 @@ final class KillNineIT {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
         long slowestRestartMillis = 0;
-        try (AgentProcess agent =
-                        AgentProcess.agent()
-                                .with("enable_script_checks", true)
-                                .with("check_update_interval", "0s")
-                                .start();
+        try (AgentProcess agent = AgentProcess.agent()
+                        .with("enable_script_checks", true)
+                        .with("check_update_interval", "0s")
+                        .start();
                 var load = new RegistrationLoad(agent)) {
             Map<String, CheckState> checks = registerChecks(agent);
             int round = 0;
@@ -56,17 +52,13 @@ final class KillNineIT {
                 load.stop();
                 long startNanos = System.nanoTime();
                 agent.restart();
-                slowestRestartMillis =
-                        Math.max(
-                                slowestRestartMillis, (System.nanoTime() - startNanos) / 1_000_000);
+                slowestRestartMillis = Math.max(slowestRestartMillis, (System.nanoTime() - startNanos) / 1_000_000);
                 assertThat(checks(agent, checks.keySet()))
                         .as("checks after kill %d, seed %d\n%s", round, seed, agent.logTail())
                         .isEqualTo(checks);
                 List<String> missing = load.missing();
                 assertThat(missing)
-                        .as(
-                                "acknowledged writes lost by kill %d, seed %d\n%s",
-                                round, seed, agent.logTail())
+                        .as("acknowledged writes lost by kill %d, seed %d\n%s", round, seed, agent.logTail())
                         .isEmpty();
             }
             System.out.printf(
@@ -76,32 +68,27 @@ final class KillNineIT {
     }
 
     /**
-     * Registers TTL, script and TCP checks, and waits until the script and TCP checks have reported
-     * their first results. Returns the state of each check by check ID.
+     * Registers TTL, script and TCP checks, and waits until the script and TCP checks have reported their first
+     * results. Returns the state of each check by check ID.
      */
     private static Map<String, CheckState> registerChecks(AgentProcess agent) throws Exception {
-        register(
-                agent,
-                "{'Name':'kept','ID':'kept','Check':{'CheckID':'kept-ttl','TTL':'24h','Status':'passing'}}");
-        register(
-                agent,
-                "{'Name':'warned','ID':'warned','Check':{'CheckID':'warned-ttl','TTL':'24h'}}");
+        register(agent, "{'Name':'kept','ID':'kept','Check':{'CheckID':'kept-ttl','TTL':'24h','Status':'passing'}}");
+        register(agent, "{'Name':'warned','ID':'warned','Check':{'CheckID':'warned-ttl','TTL':'24h'}}");
         register(
                 agent,
                 "{'Name':'asked','ID':'asked','Check':{'CheckID':'asked-script','Args':['true'],'Interval':'1s'}}");
         register(
                 agent,
                 "{'Name':'dead','ID':'dead','Check':{'CheckID':'dead-tcp','TCP':'127.0.0.1:1','Interval':'1s'}}");
-        assertThat(agent.send("PUT", "/v1/agent/check/warn/warned-ttl?note=careful", "").status())
+        assertThat(agent.send("PUT", "/v1/agent/check/warn/warned-ttl?note=careful", "")
+                        .status())
                 .isEqualTo(200);
         var ids = new TreeSet<>(List.of("kept-ttl", "warned-ttl", "asked-script", "dead-tcp"));
-        org.awaitility.Awaitility.await()
-                .untilAsserted(() -> {
-                    Map<String, CheckState> now = checks(agent, ids);
-                    assertThat(now.get("asked-script").status()).isEqualTo("passing");
-                    assertThat(agent.get("/v1/health/node/n1").text())
-                            .contains("onnection refused");
-                });
+        org.awaitility.Awaitility.await().untilAsserted(() -> {
+            Map<String, CheckState> now = checks(agent, ids);
+            assertThat(now.get("asked-script").status()).isEqualTo("passing");
+            assertThat(agent.get("/v1/health/node/n1").text()).contains("onnection refused");
+        });
         return checks(agent, ids);
     }
 
@@ -112,11 +99,10 @@ final class KillNineIT {
     }
 
     /**
-     * Returns the catalog state of the checks, by check ID. The state includes the modify index, so
-     * that the test notices a status that changed and then changed back.
+     * Returns the catalog state of the checks, by check ID. The state includes the modify index, so that the test
+     * notices a status that changed and then changed back.
      */
-    private static Map<String, CheckState> checks(AgentProcess agent, Iterable<String> ids)
-            throws Exception {
+    private static Map<String, CheckState> checks(AgentProcess agent, Iterable<String> ids) throws Exception {
         var states = new LinkedHashMap<String, CheckState>();
         var all = new ArrayList<JsonNode>();
         JSON.readTree(agent.get("/v1/health/node/n1").text()).forEach(all::add);

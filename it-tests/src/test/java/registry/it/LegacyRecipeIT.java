@@ -16,28 +16,25 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Runs a setup in the style of Consul 0.3: a check with the {@code script} key, and a watch whose
- * handler writes an HAProxy backend. {@code consul} is a symlink to the launcher. A sandbox allows
- * the test to use the usual ports (80 and 8500) and paths (/tmp/consul and /etc/consul.d).
+ * Runs a setup in the style of Consul 0.3: a check with the {@code script} key, and a watch whose handler writes an
+ * HAProxy backend. {@code consul} is a symlink to the launcher. A sandbox allows the test to use the usual ports (80
+ * and 8500) and paths (/tmp/consul and /etc/consul.d).
  */
 @RequiresPrograms({"curl", "jq"})
 final class LegacyRecipeIT {
     private static final Path FILES = Path.of("src/test/resources/legacy");
 
     /**
-     * A replacement for the {@code service} command that logs its arguments, because the sandbox
-     * has no init system.
+     * A replacement for the {@code service} command that logs its arguments, because the sandbox has no init system.
      */
-    private static final String SERVICE =
-            """
+    private static final String SERVICE = """
             #!/bin/sh
             echo "$@" >>/tmp/service.log
             """;
 
     /**
-     * A command that prints how many outgoing packets were dropped because there was no route. The
-     * sandbox has no default route, so every attempt to reach an external host increases this
-     * number.
+     * A command that prints how many outgoing packets were dropped because there was no route. The sandbox has no
+     * default route, so every attempt to reach an external host increases this number.
      */
     private static final String PACKETS_WITHOUT_ROUTE =
             "awk '/^Ip:/ && !c {for (i = 1; i <= NF; i++) if ($i == \"OutNoRoutes\") c = i; next} /^Ip:/ {print $c}' /proc/net/snmp";
@@ -45,7 +42,8 @@ final class LegacyRecipeIT {
     private final List<Process> running = new ArrayList<>();
     private Sandbox sandbox;
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @BeforeEach
     void openSandbox() {
@@ -68,10 +66,7 @@ final class LegacyRecipeIT {
 
     @Test
     void watchReloadsHaproxyWhenScriptCheckFails() throws Exception {
-        install(
-                "/usr/local/bin/write-backend.sh",
-                Files.readString(FILES.resolve("write-backend.sh")),
-                "755");
+        install("/usr/local/bin/write-backend.sh", Files.readString(FILES.resolve("write-backend.sh")), "755");
         install("/usr/local/bin/service", SERVICE, "755");
         sh("rm -rf /etc/consul.d");
         install("/etc/consul.d/shop.json", Files.readString(FILES.resolve("shop.json")), "644");
@@ -80,30 +75,19 @@ final class LegacyRecipeIT {
         sh("rm -rf /tmp/consul /etc/haproxy && mkdir /etc/haproxy");
         sh("ln -sf " + Launcher.registry() + " /usr/local/bin/consul");
         Process web =
-                start(
-                        "web",
-                        System.getProperty("java.home")
-                                + "/bin/jwebserver -b 127.0.0.1 -p 80 -d "
-                                + directory);
+                start("web", System.getProperty("java.home") + "/bin/jwebserver -b 127.0.0.1 -p 80 -d " + directory);
 
         start(
                 "agent",
                 "consul agent -server -bootstrap-expect 1 -data-dir /tmp/consul -node=shop1 -config-dir /etc/consul.d");
-        await().untilAsserted(() ->
-                assertThat(
-                                outputOf(
-                                        "curl -s http://127.0.0.1:8500/v1/catalog/service/shop | jq -r '.[].Address'"))
-                        .as(log("agent"))
-                        .isEqualTo(Sandbox.ADDRESS));
-        assertThat(
-                        outputOf(
-                                "curl -s http://127.0.0.1:8500/v1/catalog/service/shop | jq -r '.[0].ServiceTags[0]'"))
+        await().untilAsserted(() -> assertThat(
+                        outputOf("curl -s http://127.0.0.1:8500/v1/catalog/service/shop | jq -r '.[].Address'"))
+                .as(log("agent"))
+                .isEqualTo(Sandbox.ADDRESS));
+        assertThat(outputOf("curl -s http://127.0.0.1:8500/v1/catalog/service/shop | jq -r '.[0].ServiceTags[0]'"))
                 .isEqualTo("blue");
 
-        Process watch =
-                start(
-                        "watch",
-                        "consul watch -type=service -service=shop /usr/local/bin/write-backend.sh");
+        Process watch = start("watch", "consul watch -type=service -service=shop /usr/local/bin/write-backend.sh");
         await().untilAsserted(() -> assertThat(reloads()).as(log("watch")).isPositive());
         // The handler rewrites the file when the check's first result arrives.
         String backend = "backend shop\n    server shop1 10.77.0.10:80 check\n";
@@ -115,7 +99,9 @@ final class LegacyRecipeIT {
         web.destroyForcibly().waitFor();
         await().untilAsserted(() -> assertThat(checkStatus()).isEqualTo("critical"));
         await().untilAsserted(() -> assertThat(reloads()).as(log("watch")).isGreaterThan(before));
-        assertThat(watch.isAlive()).as("watch is still running\n%s", log("watch")).isTrue();
+        assertThat(watch.isAlive())
+                .as("watch is still running\n%s", log("watch"))
+                .isTrue();
         assertThat(outputOf(PACKETS_WITHOUT_ROUTE))
                 .as("packets sent to external addresses")
                 .isEqualTo("0");

@@ -24,8 +24,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests the lifecycle of the agent process, including startup, startup failures, signal handling,
- * leaving the cluster and exit codes.
+ * Tests the lifecycle of the agent process, including startup, startup failures, signal handling, leaving the cluster
+ * and exit codes.
  */
 @ExtendWith(SharedAgentExtension.class)
 final class LifecycleIT {
@@ -43,41 +43,37 @@ final class LifecycleIT {
             agent.reconfigure("bootstrap_expect", 3);
             agent.reconfigure("datacenter", "dc2");
             agent.restart();
-            await().until(() ->
-                    agent.get("/v1/catalog/node/n1").text().contains("\"Datacenter\":\"dc2\""));
+            await().until(() -> agent.get("/v1/catalog/node/n1").text().contains("\"Datacenter\":\"dc2\""));
             assertThat(agent.get("/v1/kv/before?raw").text()).isEqualTo("the end");
             agent.signal("INT");
-            assertThat(agent.awaitExit(WAIT_TIMEOUT)).as("exit code after SIGINT").isZero();
+            assertThat(agent.awaitExit(WAIT_TIMEOUT))
+                    .as("exit code after SIGINT")
+                    .isZero();
         }
     }
 
     /**
-     * The agent must keep idle connections open. Clients pool their connections and report an error
-     * if the agent has closed one.
+     * The agent must keep idle connections open. Clients pool their connections and report an error if the agent has
+     * closed one.
      */
     @Test
     @Tag("soak")
     void keepsIdleConnectionOpen(AgentProcess agent) throws Exception {
         try (var socket = new Socket(InetAddress.getLoopbackAddress(), agent.httpPort())) {
             socket.setSoTimeout(65_000);
-            assertThatThrownBy(() -> socket.getInputStream().read())
-                    .isInstanceOf(SocketTimeoutException.class);
+            assertThatThrownBy(() -> socket.getInputStream().read()).isInstanceOf(SocketTimeoutException.class);
         }
     }
 
-    /**
-     * Without {@code retry_join_wan}, the agent must not start any WAN federation threads or open
-     * the WAN port.
-     */
+    /** Without {@code retry_join_wan}, the agent must not start any WAN federation threads or open the WAN port. */
     @Test
     void startsNoWanResourcesInSingleDatacenter(AgentProcess agent) throws Exception {
         // The agent starts another transport, with its own timer thread, for each remote
         // datacenter that it connects to. Reading the names fails if any thread exits during the
         // read.
         await().ignoreExceptionsInstanceOf(IOException.class)
-                .untilAsserted(() ->
-                        assertThat(ProcessStats.threadNames(agent.pid()))
-                                .containsOnlyOnce("transport-timer"));
+                .untilAsserted(
+                        () -> assertThat(ProcessStats.threadNames(agent.pid())).containsOnlyOnce("transport-timer"));
         assertThat(ProcessStats.listeningPorts(agent.pid()))
                 .as("HTTP, DNS, gossip, server")
                 .hasSize(4);
@@ -85,16 +81,17 @@ final class LifecycleIT {
 
     @Test
     void leavesOnSigtermWithLeaveOnTerminate() {
-        try (AgentProcess agent = fastLeavingAgent().with("leave_on_terminate", true).start()) {
+        try (AgentProcess agent =
+                fastLeavingAgent().with("leave_on_terminate", true).start()) {
             agent.signal("TERM");
             assertThat(agent.awaitExit(WAIT_TIMEOUT)).isEqualTo(0);
         }
     }
 
     /**
-     * The agent must not leave the cluster on SIGTERM after a package upgrade, which the test
-     * simulates by deleting the agent's {@code java} executable. The agent is restarted immediately
-     * after an upgrade, so its sessions and services must be preserved.
+     * The agent must not leave the cluster on SIGTERM after a package upgrade, which the test simulates by deleting the
+     * agent's {@code java} executable. The agent is restarted immediately after an upgrade, so its sessions and
+     * services must be preserved.
      */
     @Test
     @Tag("jvm")
@@ -103,11 +100,10 @@ final class LifecycleIT {
         Path java = Files.createDirectory(runtime.resolve("bin")).resolve("java");
         Files.copy(jdk.resolve("bin/java"), java, StandardCopyOption.COPY_ATTRIBUTES);
         Files.createSymbolicLink(runtime.resolve("lib"), jdk.resolve("lib"));
-        try (AgentProcess agent =
-                fastLeavingAgent()
-                        .with("leave_on_terminate", true)
-                        .environment("REGISTRY_JAVA", runtime.toString())
-                        .start()) {
+        try (AgentProcess agent = fastLeavingAgent()
+                .with("leave_on_terminate", true)
+                .environment("REGISTRY_JAVA", runtime.toString())
+                .start()) {
             Files.delete(java);
             agent.signal("TERM");
             assertThat(agent.awaitExit(WAIT_TIMEOUT)).isZero();
@@ -126,24 +122,20 @@ final class LifecycleIT {
     }
 
     /**
-     * The agent must handle signals even if it was started with those signals ignored, as happens
-     * under nohup and in a script's background job.
+     * The agent must handle signals even if it was started with those signals ignored, as happens under nohup and in a
+     * script's background job.
      */
     @Test
     void handlesSignalsThatParentIgnores(@TempDir Path directory) throws Exception {
         Path wrapper = directory.resolve("starter");
-        Files.writeString(
-                wrapper,
-                "#!/bin/sh\ntrap '' HUP INT\nexec %s \"$@\"\n".formatted(Launcher.registry()));
+        Files.writeString(wrapper, "#!/bin/sh\ntrap '' HUP INT\nexec %s \"$@\"\n".formatted(Launcher.registry()));
         assertThat(wrapper.toFile().setExecutable(true)).isTrue();
         Path definitions = Files.createDirectory(directory.resolve("consul.d"));
-        try (AgentProcess agent =
-                AgentProcess.agent()
-                        .command(wrapper)
-                        .arguments("-config-dir", definitions.toString())
-                        .start()) {
-            Files.writeString(
-                    definitions.resolve("web.json"), "{\"service\": {\"name\": \"web\"}}");
+        try (AgentProcess agent = AgentProcess.agent()
+                .command(wrapper)
+                .arguments("-config-dir", definitions.toString())
+                .start()) {
+            Files.writeString(definitions.resolve("web.json"), "{\"service\": {\"name\": \"web\"}}");
             agent.signal("HUP");
             await().untilAsserted(() ->
                     assertThat(agent.get("/v1/agent/service/web").status()).isEqualTo(200));
@@ -153,8 +145,8 @@ final class LifecycleIT {
     }
 
     /**
-     * The agent must defer signals that arrive during startup. Configuration management tools may
-     * start an agent, write another configuration file and request a reload immediately.
+     * The agent must defer signals that arrive during startup. Configuration management tools may start an agent, write
+     * another configuration file and request a reload immediately.
      */
     @Test
     void defersSignalsDuringStartup() throws Exception {
@@ -162,16 +154,12 @@ final class LifecycleIT {
             agent.spawn();
             Path status = Path.of("/proc/" + agent.pid() + "/status");
             await().pollInterval(Duration.ofMillis(1))
-                    .until(() ->
-                            Files.readString(status)
-                                    .matches("(?s).*Sig(Ign|Cgt):\\s+\\w+[13579bdf]\n.*"));
+                    .until(() -> Files.readString(status).matches("(?s).*Sig(Ign|Cgt):\\s+\\w+[13579bdf]\n.*"));
             // SIGUSR1 is ignored until the agent installs its handler, which sets bit 0x200 of
             // SigCgt. Send at least one signal after that, even if the agent is already ready.
             boolean catchesUsr1 = false;
             while (!catchesUsr1 || !agent.isReady()) {
-                catchesUsr1 =
-                        Files.readString(status)
-                                .matches("(?s).*SigCgt:\\s+\\w+[2367abef]\\w\\w\n.*");
+                catchesUsr1 = Files.readString(status).matches("(?s).*SigCgt:\\s+\\w+[2367abef]\\w\\w\n.*");
                 agent.signal("HUP");
                 agent.signal("USR1");
             }
@@ -181,29 +169,27 @@ final class LifecycleIT {
     }
 
     /**
-     * The agent must keep working while its standard output is blocked. Output can block when
-     * Docker's log driver waits for an unavailable server, or when a user presses Ctrl-S. The test
-     * also renames the log file, as logrotate does, and verifies that the agent reopens the file on
-     * SIGHUP.
+     * The agent must keep working while its standard output is blocked. Output can block when Docker's log driver waits
+     * for an unavailable server, or when a user presses Ctrl-S. The test also renames the log file, as logrotate does,
+     * and verifies that the agent reopens the file on SIGHUP.
      */
     @Test
     void keepsWorkingWhenStdoutIsBlocked(@TempDir Path directory) throws Exception {
         Path wrapper = directory.resolve("starter");
         // Fill the pipe before the agent writes its first line.
-        Files.writeString(
-                wrapper,
-                """
+        Files.writeString(wrapper, """
                 #!/bin/sh
                 mkfifo %1$s/pipe
                 exec 3<>%1$s/pipe
                 head -c 65536 /dev/zero >&3
                 exec %2$s "$@" >&3 2>&3
-                """
-                        .formatted(directory, Launcher.registry()));
+                """.formatted(directory, Launcher.registry()));
         assertThat(wrapper.toFile().setExecutable(true)).isTrue();
         Path file = directory.resolve("agent.log");
-        try (AgentProcess agent =
-                AgentProcess.agent().command(wrapper).with("log_file", file.toString()).start()) {
+        try (AgentProcess agent = AgentProcess.agent()
+                .command(wrapper)
+                .with("log_file", file.toString())
+                .start()) {
             Files.move(file, directory.resolve("agent.log.1"));
             agent.signal("HUP");
             await().until(() -> Files.exists(file) && Files.readString(file).contains("reloaded"));
@@ -230,8 +216,7 @@ final class LifecycleIT {
             return;
         }
         try (sandbox) {
-            String hide =
-                    "mkdir -p /usr/lib/jvm && mount -t tmpfs none /usr/lib/jvm; unset JAVA_HOME REGISTRY_JAVA; ";
+            String hide = "mkdir -p /usr/lib/jvm && mount -t tmpfs none /usr/lib/jvm; unset JAVA_HOME REGISTRY_JAVA; ";
             // Put only the tools that the launcher needs on the PATH, to hide any installed Java.
             String path =
                     "mkdir /tmp/bin; for c in sh readlink; do ln -s $(command -v $c) /tmp/bin/$c; done; export PATH=/tmp/bin; ";
@@ -271,11 +256,8 @@ final class LifecycleIT {
     @Test
     void printsVersionWithoutStartingJava(AgentProcess agent) {
         assertThat(agent.cli("version", "-format=json").out()).contains("\"Version\"");
-        Launcher.Result result =
-                Launcher.run(
-                        List.of(Launcher.registry().toString(), "version"),
-                        Map.of("REGISTRY_JAVA", "/nonexistent"),
-                        "");
+        Launcher.Result result = Launcher.run(
+                List.of(Launcher.registry().toString(), "version"), Map.of("REGISTRY_JAVA", "/nonexistent"), "");
         assertThat(result.exit()).as(result.err()).isZero();
         assertThat(result.out()).isEqualTo(agent.cli("version").out()).isNotBlank();
     }
@@ -284,10 +266,7 @@ final class LifecycleIT {
         return AgentProcess.agent().with("performance", Map.of("raft_multiplier", 1));
     }
 
-    /**
-     * Starts an agent, asserts that it exits with code 1 without printing a stack trace, and
-     * returns its output.
-     */
+    /** Starts an agent, asserts that it exits with code 1 without printing a stack trace, and returns its output. */
     private static String startupError(AgentProcess.Builder setup) {
         try (AgentProcess agent = setup.prepare()) {
             agent.spawn();

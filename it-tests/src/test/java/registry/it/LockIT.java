@@ -22,8 +22,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.json.Json;
 
 /**
- * Tests that {@code registry lock} limits how many child processes run concurrently, and terminates
- * the child when the lock is lost.
+ * Tests that {@code registry lock} limits how many child processes run concurrently, and terminates the child when the
+ * lock is lost.
  */
 @ExtendWith(SharedAgentExtension.class)
 @Execution(ExecutionMode.CONCURRENT)
@@ -31,7 +31,8 @@ final class LockIT {
     private final AgentProcess agent;
     private final List<Process> running = new ArrayList<>();
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     LockIT(AgentProcess agent) {
         this.agent = agent;
@@ -48,12 +49,10 @@ final class LockIT {
         var command = new ArrayList<>(List.of(Launcher.registry().toString(), "lock"));
         command.add("-http-addr=" + agent.http());
         command.addAll(List.of(args));
-        var builder =
-                new ProcessBuilder(command)
-                        .redirectErrorStream(true)
-                        .redirectOutput(
-                                ProcessBuilder.Redirect.appendTo(
-                                        directory.resolve("said").toFile()));
+        var builder = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.appendTo(
+                        directory.resolve("said").toFile()));
         Launcher.removeConsulVariables(builder);
         builder.environment().put("SHELL", "/bin/sh");
         Process process = builder.start();
@@ -134,10 +133,9 @@ final class LockIT {
     @Test
     void crashedSemaphoreHolderLeavesNoContenderKey() throws Exception {
         awaitExit(lock("-n=2", "li/crash", "kill -9 $PPID"));
-        String session =
-                Json.tree(agent.get("/v1/kv/li/crash/?recurse").body())
-                        .findValue("Session")
-                        .asText();
+        String session = Json.tree(agent.get("/v1/kv/li/crash/?recurse").body())
+                .findValue("Session")
+                .asText();
 
         agent.send("PUT", "/v1/session/destroy/" + session, "");
 
@@ -148,12 +146,11 @@ final class LockIT {
 
     @Test
     void terminatesChildWhenLockIsLost() throws Exception {
-        Process holder =
-                lock(
-                        "-verbose",
-                        "li/lost",
-                        "trap 'echo signaled >> %1$s; exit 0' TERM; echo in >> %1$s; while true; do sleep 0.1; done"
-                                .formatted(trace()));
+        Process holder = lock(
+                "-verbose",
+                "li/lost",
+                "trap 'echo signaled >> %1$s; exit 0' TERM; echo in >> %1$s; while true; do sleep 0.1; done"
+                        .formatted(trace()));
         await().until(() -> Files.exists(trace()));
         String session = holderSession("li/lost");
         agent.send("PUT", "/v1/session/destroy/" + session, "");
@@ -164,24 +161,19 @@ final class LockIT {
     }
 
     /**
-     * The script's signal handler outlives the shell that started the script, and then starts a
-     * process that does not exit by itself.
+     * The script's signal handler outlives the shell that started the script, and then starts a process that does not
+     * exit by itself.
      */
     @Test
     void givesDescendantsTheGracePeriodAndThenKillsThem() throws Exception {
         Path pid = directory.resolve("pid");
-        Path script =
-                Files.writeString(
-                        directory.resolve("job.sh"),
-                        """
+        Path script = Files.writeString(directory.resolve("job.sh"), """
                         trap 'sleep 0.5; sleep 300 & echo $! > %2$s; echo saved >> %1$s; wait' TERM
                         sleep 300 &
                         echo in >> %1$s
                         wait
-                        """
-                                .formatted(trace(), pid));
-        Process holder =
-                lock("li/grace", "trap - TERM; sh %s; echo next >> %s".formatted(script, trace()));
+                        """.formatted(trace(), pid));
+        Process holder = lock("li/grace", "trap - TERM; sh %s; echo next >> %s".formatted(script, trace()));
         await().until(() -> Files.exists(trace()));
 
         agent.send("PUT", "/v1/session/destroy/" + holderSession("li/grace"), "");
@@ -198,8 +190,7 @@ final class LockIT {
         sleep 300 &
         echo in >> %1$s
         wait
-        """
-                .formatted(trace());
+        """.formatted(trace());
     }
 
     /** systemd and Ctrl-C signal every process, and the shell can react first. */
@@ -239,17 +230,14 @@ final class LockIT {
     }
 
     /**
-     * The child process must be terminated if the session cannot be renewed. The servers may
-     * already have released the lock, for example if the agent is cut off from them.
+     * The child process must be terminated if the session cannot be renewed. The servers may already have released the
+     * lock, for example if the agent is cut off from them.
      */
     @Test
     void terminatesChildWhenSessionCannotBeRenewed() throws Exception {
         try (AgentProcess frozen = AgentProcess.agent().start()) {
             Process holder =
-                    lock(
-                            "-http-addr=" + frozen.http(),
-                            "li/doubt",
-                            "echo in >> %s; sleep 300".formatted(trace()));
+                    lock("-http-addr=" + frozen.http(), "li/doubt", "echo in >> %s; sleep 300".formatted(trace()));
             await().until(() -> Files.exists(trace()));
             List<ProcessHandle> descendants = holder.descendants().toList();
             frozen.signal("STOP");
@@ -344,15 +332,14 @@ final class LockIT {
         Path input = Files.write(directory.resolve("input"), "given".getBytes(UTF_8));
         assertThat(awaitExit(lock("li/in", "echo held=$CONSUL_LOCK_HELD; cat"))).isZero();
         assertThat(output()).isEqualTo("held=true\n");
-        Launcher.Result passed =
-                Launcher.run(
-                        List.of(
-                                "/bin/sh",
-                                "-c",
-                                "%s lock -http-addr=%s -pass-stdin -shell=false li/in cat < %s"
-                                        .formatted(Launcher.registry(), agent.http(), input)),
-                        Map.of(),
-                        "");
+        Launcher.Result passed = Launcher.run(
+                List.of(
+                        "/bin/sh",
+                        "-c",
+                        "%s lock -http-addr=%s -pass-stdin -shell=false li/in cat < %s"
+                                .formatted(Launcher.registry(), agent.http(), input)),
+                Map.of(),
+                "");
         assertThat(passed.out()).as(passed.all()).isEqualTo("given");
     }
 }

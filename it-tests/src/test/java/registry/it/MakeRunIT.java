@@ -28,22 +28,16 @@ final class MakeRunIT {
     private static final int REQUESTS_PER_SECOND = 50;
 
     /** Settings of the user's shell that must not affect the demo. */
-    private static final Map<String, String> ENVIRONMENT =
-            Map.of(
-                    "http_proxy",
-                    "http://127.0.0.1:1",
-                    "no_proxy",
-                    "",
-                    "NO_PROXY",
-                    "",
-                    "CONSUL_HTTP_ADDR",
-                    "127.0.0.1:1");
+    private static final Map<String, String> ENVIRONMENT = Map.of(
+            "http_proxy", "http://127.0.0.1:1", "no_proxy", "", "NO_PROXY", "", "CONSUL_HTTP_ADDR", "127.0.0.1:1");
 
     /** Starts the demo as in a new container, where it gets the same PID as the last time. */
     private static final String START_WITH_STALE_PID_FILE =
             "mkdir -p target/run && echo $$ >target/run/run.pid && exec dev/run.sh";
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private final List<Process> started = new ArrayList<>();
     private Path checkout;
 
@@ -99,13 +93,11 @@ final class MakeRunIT {
     }
 
     private void assertApiRejectsScriptChecks() throws IOException {
-        String register =
-                """
+        String register = """
                 curl --noproxy '*' -X PUT %s/v1/agent/check/register \
                     -d '{"Name": "x", "Args": ["true"], "Interval": "1s"}'
                 """;
-        assertThat(sh(register.formatted(printed("Web UI +(.*)/ui/")), 0))
-                .contains("Scripts are disabled");
+        assertThat(sh(register.formatted(printed("Web UI +(.*)/ui/")), 0)).contains("Scripts are disabled");
     }
 
     /** Asserts each effect without waiting, because the commands themselves must wait. */
@@ -113,8 +105,7 @@ final class MakeRunIT {
         sh(command("Kill a backend"), 0);
         assertThat(sh(command("Find the cause"), 1)).contains("2 of 3 instances", "web2 on host2");
         sh(command("Kill a whole host"), 0);
-        assertThat(sh(command("Find the cause"), 1))
-                .contains("web3 on host3: the agent is unreachable");
+        assertThat(sh(command("Find the cause"), 1)).contains("web3 on host3: the agent is unreachable");
         assertThat(sh(command("List the members"), 0))
                 .containsPattern("host2 .* alive +server")
                 .containsPattern("host3 .* failed +server");
@@ -123,20 +114,14 @@ final class MakeRunIT {
         assertThat(sh("dev/run.sh start web3", 1)).contains("host3 is down");
         sh(command("Start them again"), 0);
         awaitWatch("web1 web2 web3");
-        assertThat(changes())
-                .containsSubsequence(
-                        "web1 web2 web3", "web1 web3", "web1", "web1 web2", "web1 web2 web3");
+        assertThat(changes()).containsSubsequence("web1 web2 web3", "web1 web3", "web1", "web1 web2", "web1 web2 web3");
     }
 
-    /**
-     * Kills the hosts that the printed commands spare, so that one of the kills hits the leader.
-     */
+    /** Kills the hosts that the printed commands spare, so that one of the kills hits the leader. */
     private void killWatchAndOtherHosts() throws IOException {
         sh("kill -9 $(cat target/run/watch.pid) && dev/run.sh kill host2", 0);
         awaitWatch("web1 web3");
-        assertThat(output())
-                .as("repeated line")
-                .doesNotContainPattern("(healthy instances.*\n).*\\1");
+        assertThat(output()).as("repeated line").doesNotContainPattern("(healthy instances.*\n).*\\1");
         sh("dev/run.sh start host2", 0);
 
         String web1 = "server \\S+ 127\\.0\\.0\\.1:80\\d\\d(?!.*disabled)";
@@ -201,11 +186,10 @@ final class MakeRunIT {
     }
 
     private Process start(Map<String, String> variables) throws IOException {
-        var builder =
-                new ProcessBuilder("sh", "-c", START_WITH_STALE_PID_FILE)
-                        .directory(checkout.toFile())
-                        .redirectErrorStream(true)
-                        .redirectOutput(directory.resolve("output").toFile());
+        var builder = new ProcessBuilder("sh", "-c", START_WITH_STALE_PID_FILE)
+                .directory(checkout.toFile())
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve("output").toFile());
         builder.environment().putAll(ENVIRONMENT);
         // Stop the demo eventually, even if this JVM is killed.
         builder.environment().put("RUN_SECONDS", "600");
@@ -221,8 +205,7 @@ final class MakeRunIT {
         return demo.descendants().toList();
     }
 
-    private void assertExits(Process demo, int status, List<ProcessHandle> children)
-            throws Exception {
+    private void assertExits(Process demo, int status, List<ProcessHandle> children) throws Exception {
         assertThat(Launcher.awaitExit(demo, WAIT_TIMEOUT)).as(output()).isEqualTo(status);
         // Unlike isAlive, this is false for an orphan that has exited but has not been reaped.
         assertThat(children).noneMatch(child -> child.info().command().isPresent());

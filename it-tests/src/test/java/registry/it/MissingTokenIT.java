@@ -15,27 +15,25 @@ final class MissingTokenIT {
     @Test
     void reportsAgentWithoutTokenAndMaintenanceOfServiceWithDeletedToken() throws Exception {
         int[] ports = Ports.free(5);
-        try (AgentProcess server =
-                        AgentProcess.agent()
-                                .ports(ports)
-                                .denyByDefault("initial_management", ROOT)
-                                .start();
-                AgentProcess client =
-                        AgentProcess.agent()
-                                .with("node_name", "c1")
-                                .with("server", false)
-                                .without("bootstrap_expect")
-                                .with("retry_join", List.of("127.0.0.1:" + ports[2]))
-                                .denyByDefault("agent", "")
-                                .token(ROOT)
-                                .start()) {
-            assertThat(awaitStatus(client, "Failed to register node c1"))
-                    .contains("node:write", "acl.tokens.agent");
+        try (AgentProcess server = AgentProcess.agent()
+                        .ports(ports)
+                        .denyByDefault("initial_management", ROOT)
+                        .start();
+                AgentProcess client = AgentProcess.agent()
+                        .with("node_name", "c1")
+                        .with("server", false)
+                        .without("bootstrap_expect")
+                        .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                        .denyByDefault("agent", "")
+                        .token(ROOT)
+                        .start()) {
+            assertThat(awaitStatus(client, "Failed to register node c1")).contains("node:write", "acl.tokens.agent");
             grantNodeWrite(client);
             awaitNoRejection(client);
 
             String accessor = registerWithNewToken(client);
-            assertThat(server.send("DELETE", "/v1/acl/token/" + accessor, "").isOk()).isTrue();
+            assertThat(server.send("DELETE", "/v1/acl/token/" + accessor, "").isOk())
+                    .isTrue();
             client.put("/v1/agent/service/maintenance/web?enable=true", "");
             assertThat(awaitStatus(client, "Failed to register service web on c1"))
                     .contains("register the service again");
@@ -50,9 +48,7 @@ final class MissingTokenIT {
     }
 
     private static void grantNodeWrite(AgentProcess agent) throws Exception {
-        agent.put(
-                "/v1/acl/policy",
-                """
+        agent.put("/v1/acl/policy", """
                 {"Name": "c1", "Rules": "node \\"c1\\" { policy = \\"write\\" }"}
                 """);
         JsonNode token = agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"c1\"}]}");
@@ -61,27 +57,21 @@ final class MissingTokenIT {
 
     /** Returns the token's accessor ID. */
     private static String registerWithNewToken(AgentProcess agent) throws Exception {
-        JsonNode token =
-                agent.putJson(
-                        "/v1/acl/token", "{\"ServiceIdentities\": [{\"ServiceName\": \"web\"}]}");
+        JsonNode token = agent.putJson("/v1/acl/token", "{\"ServiceIdentities\": [{\"ServiceName\": \"web\"}]}");
         String secret = token.path("SecretID").asText();
-        var response =
-                agent.sendAs(secret, "PUT", "/v1/agent/service/register", "{\"Name\": \"web\"}");
+        var response = agent.sendAs(secret, "PUT", "/v1/agent/service/register", "{\"Name\": \"web\"}");
         assertThat(response.isOk()).isTrue();
         return token.path("AccessorID").asText();
     }
 
     private static String awaitStatus(AgentProcess agent, String problem) {
         await().until(() -> agent.get("/v1/health/summary").text().contains(problem));
-        return await().until(
-                        () -> agent.cli("status", "-token=" + ROOT).out(),
-                        out -> out.contains(problem));
+        return await().until(() -> agent.cli("status", "-token=" + ROOT).out(), out -> out.contains(problem));
     }
 
     private static void awaitNoRejection(AgentProcess agent) {
-        await().untilAsserted(() ->
-                assertThat(agent.get("/v1/health/summary").text())
-                        .contains("\"Leader\":true")
-                        .doesNotContain("Failed to register"));
+        await().untilAsserted(() -> assertThat(agent.get("/v1/health/summary").text())
+                .contains("\"Leader\":true")
+                .doesNotContain("Failed to register"));
     }
 }

@@ -16,32 +16,25 @@ import org.junit.jupiter.api.extension.ExtendWith;
 final class MonitorIT {
     private static Process monitor(AgentProcess agent, String option) throws IOException {
         return new ProcessBuilder(
-                        List.of(
-                                Launcher.registry().toString(),
-                                "monitor",
-                                "-http-addr=" + agent.http(),
-                                option))
+                        List.of(Launcher.registry().toString(), "monitor", "-http-addr=" + agent.http(), option))
                 .redirectErrorStream(true)
                 .start();
     }
 
     /**
-     * Reloads the agent repeatedly until the monitor prints a line that contains {@code text}, and
-     * returns that line.
+     * Reloads the agent repeatedly until the monitor prints a line that contains {@code text}, and returns that line.
      */
-    private static String awaitLine(AgentProcess agent, BufferedReader lines, String text)
-            throws IOException {
-        var worker =
-                Thread.startVirtualThread(() -> {
-                    while (!Thread.interrupted()) {
-                        try {
-                            agent.send("PUT", "/v1/agent/reload", "");
-                            Thread.sleep(Duration.ofMillis(50));
-                        } catch (IOException | InterruptedException e) {
-                            return;
-                        }
-                    }
-                });
+    private static String awaitLine(AgentProcess agent, BufferedReader lines, String text) throws IOException {
+        var worker = Thread.startVirtualThread(() -> {
+            while (!Thread.interrupted()) {
+                try {
+                    agent.send("PUT", "/v1/agent/reload", "");
+                    Thread.sleep(Duration.ofMillis(50));
+                } catch (IOException | InterruptedException e) {
+                    return;
+                }
+            }
+        });
         try {
             for (String line = lines.readLine(); line != null; line = lines.readLine()) {
                 if (line.contains(text)) {
@@ -59,8 +52,7 @@ final class MonitorIT {
         try (AgentProcess agent = AgentProcess.agent().start()) {
             Process monitor = monitor(agent, "-log-level=info");
             try (BufferedReader lines = monitor.inputReader(UTF_8)) {
-                assertThat(awaitLine(agent, lines, "reloaded"))
-                        .contains("Z [INFO]  agent: reloaded");
+                assertThat(awaitLine(agent, lines, "reloaded")).contains("Z [INFO]  agent: reloaded");
                 agent.signal("TERM");
                 String all = String.join("\n", lines.lines().toList());
                 assertThat(all).contains("The agent closed the log stream.");
@@ -80,8 +72,7 @@ final class MonitorIT {
             awaitLine(agent, lines, "reloaded");
             agent.send("PUT", "/v1/kv/monitored?flags=1&token=secret", "");
             assertThat(awaitLine(agent, lines, "/v1/kv/monitored"))
-                    .containsPattern(
-                            "method=PUT url=/v1/kv/monitored\\?flags=1 from=127\\.0\\.0\\.1:[0-9]+ latency=");
+                    .containsPattern("method=PUT url=/v1/kv/monitored\\?flags=1 from=127\\.0\\.0\\.1:[0-9]+ latency=");
 
             monitor.toHandle().destroy();
             assertThat(Launcher.awaitExit(monitor, WAIT_TIMEOUT))
@@ -103,8 +94,7 @@ final class MonitorIT {
             } finally {
                 monitor.destroyForcibly();
             }
-            Launcher.Result unknown =
-                    agent.cli("monitor", "-http-addr=" + agent.http(), "-log-level=nope");
+            Launcher.Result unknown = agent.cli("monitor", "-http-addr=" + agent.http(), "-log-level=nope");
             assertThat(unknown.exit()).isOne();
             assertThat(unknown.all()).contains("Bad request: Unknown log level: nope");
         }

@@ -46,10 +46,8 @@ final class NativeExecutableIT {
     /** Java threads would keep serving requests while a destructor runs. */
     @Test
     void exitsWithoutRunningDestructors(@TempDir Path directory) {
-        String script =
-                "cc -shared -fPIC -xc -o \"$0\" - && LD_PRELOAD=$0 exec \"$1\" -cp '' registry.cli.Main keygen";
-        String library =
-                "#include <unistd.h>\n__attribute__((destructor)) void end() { _exit(9); }";
+        String script = "cc -shared -fPIC -xc -o \"$0\" - && LD_PRELOAD=$0 exec \"$1\" -cp '' registry.cli.Main keygen";
+        String library = "#include <unistd.h>\n__attribute__((destructor)) void end() { _exit(9); }";
         var command = List.of("sh", "-c", script, directory + "/library.so", EXECUTABLE);
         Launcher.Result result = Launcher.run(command, Map.of(), library);
         assertThat(result.exit()).as(result.err()).isZero();
@@ -58,13 +56,10 @@ final class NativeExecutableIT {
     /** The hang that {@code UninterruptibleMonitors} prevents is a race, so the test repeats. */
     @Test
     void acceptsWritesAfterManyWatchersDisconnectTogether() throws Exception {
-        byte[] watch =
-                "GET /v1/kv/a?index=999999 HTTP/1.1\r\nHost: localhost\r\n\r\n".getBytes(UTF_8);
-        try (AgentProcess agent =
-                AgentProcess.agent()
-                        .environment(
-                                "REGISTRY_JAVA_OPTS", "-Djdk.virtualThreadScheduler.parallelism=2")
-                        .start()) {
+        byte[] watch = "GET /v1/kv/a?index=999999 HTTP/1.1\r\nHost: localhost\r\n\r\n".getBytes(UTF_8);
+        try (AgentProcess agent = AgentProcess.agent()
+                .environment("REGISTRY_JAVA_OPTS", "-Djdk.virtualThreadScheduler.parallelism=2")
+                .start()) {
             for (int round = 0; round < 50; round++) {
                 var watchers = new ArrayList<Socket>();
                 try {

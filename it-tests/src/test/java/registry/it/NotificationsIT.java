@@ -30,8 +30,8 @@ import registry.testsupport.Prerequisites;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Runs the examples of the notifications guide on two servers with ACLs. Only their URLs and tokens
- * are replaced. The receivers are a real ntfy server and a stand-in for a Slack webhook.
+ * Runs the examples of the notifications guide on two servers with ACLs. Only their URLs and tokens are replaced. The
+ * receivers are a real ntfy server and a stand-in for a Slack webhook.
  */
 @Execution(ExecutionMode.CONCURRENT)
 @RequiresPrograms("curl")
@@ -40,15 +40,16 @@ final class NotificationsIT {
     private static final String ROOT = "root";
     private static final String SLACK_URL = "https://hooks.slack.com/services/T000/B000/SECRET";
     private static final Pattern BLOCK =
-            Pattern.compile(
-                    "^ *```(?:hcl|sh example)\n(.*?)^ *```$", Pattern.DOTALL | Pattern.MULTILINE);
+            Pattern.compile("^ *```(?:hcl|sh example)\n(.*?)^ *```$", Pattern.DOTALL | Pattern.MULTILINE);
 
     /** The messages that the webhook has accepted, each prefixed with the path of its request. */
     private final List<String> webhookMessages = new CopyOnWriteArrayList<>();
 
     private final List<Process> processes = new ArrayList<>();
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private HttpServer webhook;
     private String ntfyUrl;
 
@@ -82,12 +83,11 @@ final class NotificationsIT {
         int[] ports = Ports.free(5);
         Path configDir = Files.createDirectory(directory.resolve("config"));
         try (AgentProcess first = server("server1").ports(ports).prepare();
-                AgentProcess second =
-                        server("server2")
-                                .with("retry_join", List.of("127.0.0.1:" + ports[2]))
-                                .with("retry_interval", "1s")
-                                .arguments("-config-dir", configDir.toString())
-                                .prepare()) {
+                AgentProcess second = server("server2")
+                        .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                        .with("retry_interval", "1s")
+                        .arguments("-config-dir", configDir.toString())
+                        .prepare()) {
             first.spawn();
             second.restart();
             first.awaitReady();
@@ -171,23 +171,21 @@ final class NotificationsIT {
         String script = example("registry members")
                 .replace(SLACK_URL, webhookUrl("/standby"))
                 .replace("SECRET_ID", token);
-        Launcher.Result result =
-                Launcher.run(
-                        List.of("sh", "-c", script),
-                        Map.of(
-                                "PATH",
-                                Launcher.registry().getParent() + ":" + System.getenv("PATH"),
-                                "CONSUL_HTTP_ADDR",
-                                agent.http()),
-                        "{\"text\": \"test\"}");
+        Launcher.Result result = Launcher.run(
+                List.of("sh", "-c", script),
+                Map.of(
+                        "PATH",
+                        Launcher.registry().getParent() + ":" + System.getenv("PATH"),
+                        "CONSUL_HTTP_ADDR",
+                        agent.http()),
+                "{\"text\": \"test\"}");
         assertThat(result.exit()).as(result.all()).isZero();
     }
 
     private void start(String name, String... command) throws IOException {
-        var builder =
-                new ProcessBuilder(command)
-                        .redirectErrorStream(true)
-                        .redirectOutput(directory.resolve(name + ".log").toFile());
+        var builder = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve(name + ".log").toFile());
         Launcher.removeConsulVariables(builder);
         processes.add(builder.start());
     }
@@ -196,11 +194,9 @@ final class NotificationsIT {
     private void receive(HttpExchange exchange) throws IOException {
         try (exchange) {
             String text = JSON.readTree(exchange.getRequestBody()).path("text").asText();
-            boolean isValid =
-                    exchange.getRequestMethod().equals("POST")
-                            && "application/json"
-                                    .equals(exchange.getRequestHeaders().getFirst("Content-Type"))
-                            && !text.isEmpty();
+            boolean isValid = exchange.getRequestMethod().equals("POST")
+                    && "application/json".equals(exchange.getRequestHeaders().getFirst("Content-Type"))
+                    && !text.isEmpty();
             if (isValid) {
                 webhookMessages.add(exchange.getRequestURI() + text);
             }
@@ -233,9 +229,7 @@ final class NotificationsIT {
             assertThat(messagesAt("/slack")).anyMatch(each -> each.contains(text));
             assertThat(messagesAt("/cli")).anyMatch(each -> each.contains(text));
             // The template must extract the text, instead of publishing the whole JSON.
-            assertThat(ntfyMessages())
-                    .anyMatch(each -> each.contains(text))
-                    .noneMatch(each -> each.startsWith("{"));
+            assertThat(ntfyMessages()).anyMatch(each -> each.contains(text)).noneMatch(each -> each.startsWith("{"));
         });
     }
 

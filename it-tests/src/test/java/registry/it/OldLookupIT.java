@@ -22,7 +22,8 @@ final class OldLookupIT {
     /** Longer than any pause between two join requests if {@code retry_interval} is one second. */
     private static final Duration QUIET_PERIOD = Duration.ofSeconds(10);
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     /** Makes a node's only join entry print these addresses. Deleting the file makes it fail. */
     private Path setResult(Node node, String... addresses) throws IOException {
@@ -57,9 +58,7 @@ final class OldLookupIT {
         }
 
         void awaitSilence() {
-            await("no join request from " + node.name())
-                    .during(QUIET_PERIOD)
-                    .until(() -> closeConnections() == 0);
+            await("no join request from " + node.name()).during(QUIET_PERIOD).until(() -> closeConnections() == 0);
         }
 
         @Override
@@ -70,12 +69,11 @@ final class OldLookupIT {
 
     @Test
     void contactsOldResultOnlyWhileLookingForCluster() throws Exception {
-        try (Cluster cluster =
-                        Cluster.of(1)
-                                .clients(2)
-                                .onLoopback()
-                                .with("retry_interval", "1s")
-                                .prepare();
+        try (Cluster cluster = Cluster.of(1)
+                        .clients(2)
+                        .onLoopback()
+                        .with("retry_interval", "1s")
+                        .prepare();
                 var provisional = new Decoy(cluster.node("s1"));
                 var repointed = new Decoy(cluster.node("c1"));
                 var settled = new Decoy(cluster.node("c2"))) {
@@ -106,13 +104,12 @@ final class OldLookupIT {
 
     @Test
     void healsLongPartitionWithoutLookupsAndFollowsReplacedServers() throws Exception {
-        try (Cluster cluster =
-                Cluster.of(1)
-                        .later(1)
-                        .clients(2)
-                        .with("retry_interval", "8s")
-                        .with("reconnect_timeout", "30s")
-                        .prepare()) {
+        try (Cluster cluster = Cluster.of(1)
+                .later(1)
+                .clients(2)
+                .with("retry_interval", "8s")
+                .with("reconnect_timeout", "30s")
+                .prepare()) {
             assumeTrue(cluster.hasNetwork(), "a partition needs network namespaces");
             Node server = cluster.node("s1");
             server.agent().reconfigure("retry_join", List.of());
@@ -149,8 +146,8 @@ final class OldLookupIT {
         server.restart();
         server.put("/v1/kv/key", "new");
         for (Node client : clients) {
-            await().untilAsserted(
-                            () -> assertThat(client.get("/v1/kv/key?raw").text()).isEqualTo("new"));
+            await().untilAsserted(() ->
+                    assertThat(client.get("/v1/kv/key?raw").text()).isEqualTo("new"));
         }
     }
 }

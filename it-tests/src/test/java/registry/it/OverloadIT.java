@@ -28,8 +28,8 @@ import org.junit.jupiter.api.Test;
 import registry.common.client.RegistryClient;
 
 /**
- * Tests agents under a load that would exhaust their memory or file descriptors. The load must
- * neither crash an agent nor block other HTTP clients.
+ * Tests agents under a load that would exhaust their memory or file descriptors. The load must neither crash an agent
+ * nor block other HTTP clients.
  */
 final class OverloadIT {
     /** The number of keys under {@code tree/}. Each entry is about 530 KB when encoded as JSON. */
@@ -47,21 +47,20 @@ final class OverloadIT {
 
     private void startServerAndClient() {
         int[] ports = Ports.free(5);
-        server = AgentProcess.agent().ports(ports).environment("REGISTRY_HEAP", "160m").start();
-        client =
-                AgentProcess.agent()
-                        .with("node_name", "c1")
-                        .with("server", false)
-                        .without("bootstrap_expect")
-                        .with("retry_join", List.of("127.0.0.1:" + ports[2]))
-                        .environment("REGISTRY_HEAP", "96m")
-                        .start();
+        server = AgentProcess.agent()
+                .ports(ports)
+                .environment("REGISTRY_HEAP", "160m")
+                .start();
+        client = AgentProcess.agent()
+                .with("node_name", "c1")
+                .with("server", false)
+                .without("bootstrap_expect")
+                .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                .environment("REGISTRY_HEAP", "96m")
+                .start();
     }
 
-    /**
-     * Concurrent reads of a large key tree must not exhaust the memory of an agent or prevent
-     * writes.
-     */
+    /** Concurrent reads of a large key tree must not exhaust the memory of an agent or prevent writes. */
     @Tag("soak")
     @Test
     void servesWritesDuringManyLargeReads() throws Exception {
@@ -73,10 +72,7 @@ final class OverloadIT {
             readers.add(CompletableFuture.supplyAsync(() -> downloadTree(agent), THREADS));
         }
         try (var stalled = new Socket(InetAddress.getLoopbackAddress(), client.httpPort())) {
-            stalled.getOutputStream()
-                    .write(
-                            "GET /v1/kv/tree/?recurse HTTP/1.1\r\nHost: x\r\n\r\n"
-                                    .getBytes(US_ASCII));
+            stalled.getOutputStream().write("GET /v1/kv/tree/?recurse HTTP/1.1\r\nHost: x\r\n\r\n".getBytes(US_ASCII));
             for (int n = 0; n < 10; n++) {
                 server.put("/v1/kv/other", new byte[1000]);
                 assertThat(client.get("/v1/agent/self").status()).isEqualTo(200);
@@ -97,26 +93,22 @@ final class OverloadIT {
         }
     }
 
-    /**
-     * Downloads the whole tree and returns its size in bytes. Fails if the response is truncated.
-     */
+    /** Downloads the whole tree and returns its size in bytes. Fails if the response is truncated. */
     private static long downloadTree(AgentProcess agent) {
         var size = new AtomicLong();
-        var counted =
-                new OutputStream() {
-                    @Override
-                    public void write(int b) {
-                        size.incrementAndGet();
-                    }
+        var counted = new OutputStream() {
+            @Override
+            public void write(int b) {
+                size.incrementAndGet();
+            }
 
-                    @Override
-                    public void write(byte[] bytes, int from, int length) {
-                        size.addAndGet(length);
-                    }
-                };
+            @Override
+            public void write(byte[] bytes, int from, int length) {
+                size.addAndGet(length);
+            }
+        };
         try {
-            RegistryClient.Response response =
-                    agent.client().download("/v1/kv/tree/?recurse", counted);
+            RegistryClient.Response response = agent.client().download("/v1/kv/tree/?recurse", counted);
 
             assertThat(response.status()).as(response::text).isEqualTo(200);
             return size.get();
@@ -131,24 +123,25 @@ final class OverloadIT {
     }
 
     /**
-     * Client connections must not use up the file descriptors that the database needs. The server
-     * exits if its database cannot open a file.
+     * Client connections must not use up the file descriptors that the database needs. The server exits if its database
+     * cannot open a file.
      */
     @Test
     void reservesFileDescriptorsForDatabase() throws Exception {
         var lowFileLimit = List.of("sh", "-c", "ulimit -n 256; exec \"$@\"", "sh");
         int[] ports = Ports.free(5);
         List<Socket> idle = new ArrayList<>();
-        try (AgentProcess agent =
-                        AgentProcess.agent().ports(ports).commandPrefix(lowFileLimit).start();
+        try (AgentProcess agent = AgentProcess.agent()
+                        .ports(ports)
+                        .commandPrefix(lowFileLimit)
+                        .start();
                 HttpClient writer = HttpClient.newHttpClient()) {
             byte[] value = new byte[400_000];
             new Random(1).nextBytes(value);
-            HttpRequest put =
-                    HttpRequest.newBuilder(URI.create("http://" + agent.http() + "/v1/kv/a"))
-                            .version(HttpClient.Version.HTTP_1_1)
-                            .PUT(HttpRequest.BodyPublishers.ofByteArray(value))
-                            .build();
+            HttpRequest put = HttpRequest.newBuilder(URI.create("http://" + agent.http() + "/v1/kv/a"))
+                    .version(HttpClient.Version.HTTP_1_1)
+                    .PUT(HttpRequest.BodyPublishers.ofByteArray(value))
+                    .build();
             while (idle.size() < 600) {
                 int httpOrServer = ports[idle.size() % 2 * 3];
                 idle.add(new Socket(InetAddress.getLoopbackAddress(), httpOrServer));
@@ -157,7 +150,8 @@ final class OverloadIT {
             // connection would be the oldest one from this address, and a new idle connection could
             // evict it.
             for (int n = 0; n < 20; n++) {
-                assertThat(writer.send(put, HttpResponse.BodyHandlers.ofString()).body())
+                assertThat(writer.send(put, HttpResponse.BodyHandlers.ofString())
+                                .body())
                         .isEqualTo("true");
             }
         } finally {

@@ -19,18 +19,14 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 
 /**
- * Tests how a client agent and a server handle oversized input. Long, unique names in anonymous
- * requests must not accumulate in memory, so the tests send enough names to fill the heap if the
- * names were retained. An oversized service registration must be rejected without blocking other
- * services.
+ * Tests how a client agent and a server handle oversized input. Long, unique names in anonymous requests must not
+ * accumulate in memory, so the tests send enough names to fill the heap if the names were retained. An oversized
+ * service registration must be rejected without blocking other services.
  */
 final class OversizedRequestsIT {
     private static final String ROOT = "root";
 
-    /**
-     * A character outside Latin-1. Java stores any string that contains it with two bytes per
-     * character.
-     */
+    /** A character outside Latin-1. Java stores any string that contains it with two bytes per character. */
     private static final String WIDE = "\u0100";
 
     private static AgentProcess server;
@@ -41,32 +37,24 @@ final class OversizedRequestsIT {
     static void start() throws Exception {
         int[] ports = Ports.free(5);
         serverDnsPort = ports[1];
-        server =
-                AgentProcess.agent()
-                        .ports(ports)
-                        .denyByDefault("initial_management", ROOT)
-                        .environment("REGISTRY_HEAP", "96m")
-                        .start();
-        client =
-                AgentProcess.agent()
-                        .with("node_name", "c1")
-                        .with("server", false)
-                        .without("bootstrap_expect")
-                        .with("retry_join", List.of("127.0.0.1:" + ports[2]))
-                        .with(
-                                "services",
-                                List.of(
-                                        Map.of(
-                                                "name",
-                                                "oversized",
-                                                "tags",
-                                                List.of("x".repeat(40_000)),
-                                                "token",
-                                                ROOT),
-                                        Map.of("name", "web", "token", ROOT)))
-                        .denyByDefault("agent", ROOT)
-                        .environment("REGISTRY_HEAP", "96m")
-                        .start();
+        server = AgentProcess.agent()
+                .ports(ports)
+                .denyByDefault("initial_management", ROOT)
+                .environment("REGISTRY_HEAP", "96m")
+                .start();
+        client = AgentProcess.agent()
+                .with("node_name", "c1")
+                .with("server", false)
+                .without("bootstrap_expect")
+                .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                .with(
+                        "services",
+                        List.of(
+                                Map.of("name", "oversized", "tags", List.of("x".repeat(40_000)), "token", ROOT),
+                                Map.of("name", "web", "token", ROOT)))
+                .denyByDefault("agent", ROOT)
+                .environment("REGISTRY_HEAP", "96m")
+                .start();
         await().until(() -> client.get("/v1/catalog/nodes").isOk());
     }
 
@@ -91,9 +79,9 @@ final class OversizedRequestsIT {
     void survivesDeniedRequestsWithLongNames() throws Exception {
         try (RegistryClient attacker = anonymous(client)) {
             for (int i = 0; i < 60; i++) {
-                byte[] session =
-                        ("{\"Node\":\"" + i + WIDE + "a".repeat(1_000_000) + "\"}").getBytes(UTF_8);
-                assertThat(attacker.put("/v1/session/create", session, WAIT_TIMEOUT).status())
+                byte[] session = ("{\"Node\":\"" + i + WIDE + "a".repeat(1_000_000) + "\"}").getBytes(UTF_8);
+                assertThat(attacker.put("/v1/session/create", session, WAIT_TIMEOUT)
+                                .status())
                         .isEqualTo(403);
             }
         }
@@ -104,7 +92,8 @@ final class OversizedRequestsIT {
         String tag = URLEncoder.encode(WIDE, UTF_8) + "a".repeat(60_000);
         try (RegistryClient attacker = anonymous(server)) {
             for (int i = 0; i < 800; i++) {
-                assertThat(attacker.get("/v1/health/service/x?tag=" + i + tag, WAIT_TIMEOUT).text())
+                assertThat(attacker.get("/v1/health/service/x?tag=" + i + tag, WAIT_TIMEOUT)
+                                .text())
                         .isEqualTo("[]");
             }
         }
@@ -115,16 +104,11 @@ final class OversizedRequestsIT {
         String suffix = WIDE + "a".repeat(40_000);
         try (RegistryClient attacker = anonymous(server)) {
             for (int i = 0; i < 60; i++) {
-                String body =
-                        IntStream.range(20 * i, 20 * i + 20)
-                                .mapToObj(field -> "\"" + field + suffix + "\":1")
-                                .collect(Collectors.joining(",", "{", "}"));
-                assertThat(
-                                attacker.put(
-                                                "/v1/session/create",
-                                                body.getBytes(UTF_8),
-                                                WAIT_TIMEOUT)
-                                        .text())
+                String body = IntStream.range(20 * i, 20 * i + 20)
+                        .mapToObj(field -> "\"" + field + suffix + "\":1")
+                        .collect(Collectors.joining(",", "{", "}"));
+                assertThat(attacker.put("/v1/session/create", body.getBytes(UTF_8), WAIT_TIMEOUT)
+                                .text())
                         .contains("unknown field");
             }
         }
@@ -133,36 +117,25 @@ final class OversizedRequestsIT {
     /** Each check repeats its service's tags, so a few small writes make a huge response. */
     @Test
     void failsDnsQueryWhoseDataIsTooLargeToDecode() throws Exception {
-        List<String> tags =
-                IntStream.range(0, 4000).mapToObj(i -> WIDE + Integer.toString(i, 36)).toList();
-        var checks =
-                IntStream.range(0, 30)
-                        .mapToObj(i ->
-                                Map.of(
-                                        "CheckID",
-                                        "c" + i,
-                                        "Name",
-                                        "c",
-                                        "ServiceID",
-                                        "bloated",
-                                        "Status",
-                                        "passing"))
-                        .toList();
+        List<String> tags = IntStream.range(0, 4000)
+                .mapToObj(i -> WIDE + Integer.toString(i, 36))
+                .toList();
+        var checks = IntStream.range(0, 30)
+                .mapToObj(i -> Map.of("CheckID", "c" + i, "Name", "c", "ServiceID", "bloated", "Status", "passing"))
+                .toList();
         for (int i = 0; i < 7; i++) {
-            var entry =
-                    Map.of(
-                            "Node",
-                            "n" + i + "-external",
-                            "Address",
-                            "10.0.0.1",
-                            "Service",
-                            Map.of("Service", "bloated", "Tags", tags),
-                            "Checks",
-                            checks);
-            assertThat(
-                            server.client()
-                                    .put("/v1/catalog/register", Json.write(entry), WAIT_TIMEOUT)
-                                    .text())
+            var entry = Map.of(
+                    "Node",
+                    "n" + i + "-external",
+                    "Address",
+                    "10.0.0.1",
+                    "Service",
+                    Map.of("Service", "bloated", "Tags", tags),
+                    "Checks",
+                    checks);
+            assertThat(server.client()
+                            .put("/v1/catalog/register", Json.write(entry), WAIT_TIMEOUT)
+                            .text())
                     .isEqualTo("true");
         }
         server.client().put("/v1/agent/token/dns", Json.write(Map.of("Token", ROOT)), WAIT_TIMEOUT);
@@ -172,28 +145,23 @@ final class OversizedRequestsIT {
                 .isLessThan(7 << 20);
         assertThatThrownBy(() -> Dns.addresses(serverDnsPort, "bloated.service.consul"))
                 .hasMessageStartingWith("DNS response code 2 ");
-        assertThat(Dns.addresses(serverDnsPort, "n0-external.node.consul"))
-                .containsExactly("10.0.0.1 0");
+        assertThat(Dns.addresses(serverDnsPort, "n0-external.node.consul")).containsExactly("10.0.0.1 0");
     }
 
     @Test
     void rejectedServiceDoesNotBlockOtherServices() throws Exception {
         await().until(() -> client.log().contains("Invalid Tags"));
-        await().untilAsserted(() ->
-                assertThat(client.get("/v1/catalog/services").text())
-                        .contains("web")
-                        .doesNotContain("oversized"));
+        await().untilAsserted(
+                        () -> assertThat(client.get("/v1/catalog/services").text())
+                                .contains("web")
+                                .doesNotContain("oversized"));
     }
 
     @Test
     void agentRejectsRegistrationThatServersWouldReject() throws Exception {
-        byte[] service =
-                ("{\"Name\":\"api\",\"Address\":\"" + "a".repeat(5000) + "\"}").getBytes(UTF_8);
-        RegistryClient.Response response =
-                client.client().put("/v1/agent/service/register", service, WAIT_TIMEOUT);
+        byte[] service = ("{\"Name\":\"api\",\"Address\":\"" + "a".repeat(5000) + "\"}").getBytes(UTF_8);
+        RegistryClient.Response response = client.client().put("/v1/agent/service/register", service, WAIT_TIMEOUT);
         assertThat(response.status()).isEqualTo(400);
-        assertThat(response.text())
-                .startsWith("Invalid Address")
-                .endsWith("(5000 > 4096 characters)");
+        assertThat(response.text()).startsWith("Invalid Address").endsWith("(5000 > 4096 characters)");
     }
 }

@@ -10,29 +10,28 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Tests that the PID file and the sockets belong to the agent that has locked the data directory.
- */
+/** Tests that the PID file and the sockets belong to the agent that has locked the data directory. */
 final class PidFileIT {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @Test
     void secondAgentChangesNoFileOfRunningOrRecoveringAgent() throws Exception {
         Path pidFile = directory.resolve("node/agent.pid");
         Path socket = directory.resolve("node/http.sock");
-        AgentProcess.Builder client =
-                AgentProcess.agent()
-                        .with("server", false)
-                        .without("bootstrap_expect")
-                        .dataDir(directory.resolve("node/state"))
-                        .with("pid_file", pidFile.toString())
-                        .with("addresses", Map.of("http", "unix://" + socket));
+        AgentProcess.Builder client = AgentProcess.agent()
+                .with("server", false)
+                .without("bootstrap_expect")
+                .dataDir(directory.resolve("node/state"))
+                .with("pid_file", pidFile.toString())
+                .with("addresses", Map.of("http", "unix://" + socket));
         try (AgentProcess first = client.prepare();
                 AgentProcess second = client.prepare()) {
             startUntil(first, "agent started");
             assertLockedOut(second, first);
             assertThat(pidFile).hasContent(Long.toString(first.pid()));
-            assertThat(first.cli("members", "-http-addr=unix://" + socket).exit()).isZero();
+            assertThat(first.cli("members", "-http-addr=unix://" + socket).exit())
+                    .isZero();
 
             first.signal("TERM");
             first.awaitExit(WAIT_TIMEOUT);

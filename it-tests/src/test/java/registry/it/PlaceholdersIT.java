@@ -10,12 +10,11 @@ import org.junit.jupiter.api.Test;
 final class PlaceholdersIT {
     @Test
     void reportsDisabledFeaturesAsConsulDoes() throws Exception {
-        try (AgentProcess agent =
-                AgentProcess.agent()
-                        .arguments("-serf-wan-port=-1", "-dns-port=-1")
-                        .denyByDefault("initial_management", "root")
-                        .token("root")
-                        .start()) {
+        try (AgentProcess agent = AgentProcess.agent()
+                .arguments("-serf-wan-port=-1", "-dns-port=-1")
+                .denyByDefault("initial_management", "root")
+                .token("root")
+                .start()) {
             JsonNode self = agent.getJson("/v1/agent/self");
             assertThat(self.at("/DebugConfig/DNSAddrs")).hasToString("[]");
             assertThat(self.at("/Stats/raft/last_contact").asText()).isEqualTo("0");
@@ -31,14 +30,11 @@ final class PlaceholdersIT {
         }
     }
 
-    private static void assertBlocks(AgentProcess agent, String path, int status, String body)
-            throws Exception {
+    private static void assertBlocks(AgentProcess agent, String path, int status, String body) throws Exception {
         long start = System.nanoTime();
         var response = agent.get("/v1/" + path + "?index=1&wait=200ms");
 
-        assertThat(Duration.ofNanos(System.nanoTime() - start))
-                .as(path)
-                .isGreaterThanOrEqualTo(Duration.ofMillis(200));
+        assertThat(Duration.ofNanos(System.nanoTime() - start)).as(path).isGreaterThanOrEqualTo(Duration.ofMillis(200));
         assertThat(response.status()).isEqualTo(status);
         assertThat(response.text()).isEqualTo(body);
         assertThat(response.header("X-Consul-Index")).contains("1");

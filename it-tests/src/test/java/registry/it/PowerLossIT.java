@@ -13,10 +13,7 @@ import java.util.function.IntPredicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/**
- * Tests that every acknowledged write survives a power loss, which discards all data that was not
- * fsynced.
- */
+/** Tests that every acknowledged write survives a power loss, which discards all data that was not fsynced. */
 final class PowerLossIT {
     private static final int DISK_MEBIBYTES = 512;
 
@@ -52,48 +49,36 @@ final class PowerLossIT {
     /**
      * Simulates power losses during startup, after the first writes, and under load.
      *
-     * @param beforeReady the number of power losses during startup. Each happens on a new disk, at
-     *     a random time within one second of the process start.
-     * @param firstWrites the number of power losses right after a new node's first writes. Each
-     *     happens on a new disk.
+     * @param beforeReady the number of power losses during startup. Each happens on a new disk, at a random time within
+     *     one second of the process start.
+     * @param firstWrites the number of power losses right after a new node's first writes. Each happens on a new disk.
      * @param underLoad the number of consecutive power losses of one node under load
      */
-    private static void simulatePowerLosses(
-            int round, int beforeReady, int firstWrites, int underLoad) throws Exception {
+    private static void simulatePowerLosses(int round, int beforeReady, int firstWrites, int underLoad)
+            throws Exception {
         long seed = Long.getLong("registry.seed", 1) + round;
         var random = new Random(seed);
         int acknowledged = 0;
         for (int i = 0; i < beforeReady; i++) {
             int delayMillis = random.nextInt(1_000);
-            acknowledged +=
-                    runOnNewDisk(
-                            1,
-                            seed,
-                            (agent, load) ->
-                                    await().pollDelay(delayMillis, MILLISECONDS).until(() -> true));
+            acknowledged += runOnNewDisk(
+                    1,
+                    seed,
+                    (agent, load) ->
+                            await().pollDelay(delayMillis, MILLISECONDS).until(() -> true));
         }
         for (int i = 0; i < firstWrites; i++) {
-            acknowledged +=
-                    runOnNewDisk(
-                            1,
-                            seed,
-                            (agent, load) ->
-                                    await().pollDelay(0, MILLISECONDS)
-                                            .pollInterval(2, MILLISECONDS)
-                                            .until(() -> load.acknowledged() >= 5));
+            acknowledged += runOnNewDisk(
+                    1,
+                    seed,
+                    (agent, load) -> await().pollDelay(0, MILLISECONDS)
+                            .pollInterval(2, MILLISECONDS)
+                            .until(() -> load.acknowledged() >= 5));
         }
-        acknowledged +=
-                runOnNewDisk(
-                        underLoad,
-                        seed,
-                        (agent, load) -> load.awaitMore(200 + random.nextInt(400)));
+        acknowledged += runOnNewDisk(underLoad, seed, (agent, load) -> load.awaitMore(200 + random.nextInt(400)));
         System.out.printf(
-                "power loss: %d losses, %d of them on a new node, %d writes "
-                        + "acknowledged, 0 lost, seed %d%n",
-                beforeReady + firstWrites + underLoad,
-                beforeReady + firstWrites,
-                acknowledged,
-                seed);
+                "power loss: %d losses, %d of them on a new node, %d writes " + "acknowledged, 0 lost, seed %d%n",
+                beforeReady + firstWrites + underLoad, beforeReady + firstWrites, acknowledged, seed);
     }
 
     /** A callback that blocks until the power should be cut. */
@@ -102,13 +87,14 @@ final class PowerLossIT {
     }
 
     /**
-     * Starts a node on a new disk, writes to it continuously, and cuts the power {@code cuts}
-     * times. Returns the number of acknowledged writes.
+     * Starts a node on a new disk, writes to it continuously, and cuts the power {@code cuts} times. Returns the number
+     * of acknowledged writes.
      */
     private static int runOnNewDisk(int cuts, long seed, Trigger trigger) throws Exception {
         try (CrashableDisk disk = CrashableDisk.ofMebibytes(DISK_MEBIBYTES);
-                AgentProcess agent =
-                        AgentProcess.agent().dataDir(disk.directory().resolve("data")).prepare();
+                AgentProcess agent = AgentProcess.agent()
+                        .dataDir(disk.directory().resolve("data"))
+                        .prepare();
                 var load = new RegistrationLoad(agent)) {
             agent.spawn();
             for (int cut = 1; cut <= cuts; cut++) {
@@ -117,13 +103,13 @@ final class PowerLossIT {
                 disk.cutPower(agent);
                 load.stop();
                 agent.restart();
-                String description =
-                        "acknowledged writes missing after power loss %d, seed %d\n%s"
-                                .formatted(cut, seed, agent.logTail());
+                String description = "acknowledged writes missing after power loss %d, seed %d\n%s"
+                        .formatted(cut, seed, agent.logTail());
                 // An agent acknowledges a service registration even if there is no leader yet.
                 // Such a service reaches the catalog through anti-entropy after the restart.
                 await().pollDelay(0, MILLISECONDS)
-                        .untilAsserted(() -> assertThat(load.missing()).as(description).isEmpty());
+                        .untilAsserted(
+                                () -> assertThat(load.missing()).as(description).isEmpty());
                 assertThat(agent.log())
                         .as("agent log after power loss %d, seed %d", cut, seed)
                         .doesNotContain("not readable");

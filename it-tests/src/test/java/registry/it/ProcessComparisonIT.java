@@ -14,17 +14,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Compares what child processes and process tools see of registry and of a real Consul, when each
- * is started through a link. "Processes" in {@code docs/differences-from-consul.md} lists the
- * differences, which this test omits.
+ * Compares what child processes and process tools see of registry and of a real Consul, when each is started through a
+ * link. "Processes" in {@code docs/differences-from-consul.md} lists the differences, which this test omits.
  */
 final class ProcessComparisonIT {
     /** Names that are common in scripts, and names that the launcher changes for the JVM. */
     private static final String VARIABLES =
             "name=a home=b jar=c cache=d REGISTRY_HOST_PORT=5000 LC_ALL= LANGUAGE==de JAVA_TOOL_OPTIONS=-Xbad";
 
-    private static final String PROBE =
-            """
+    private static final String PROBE = """
             { env | grep -Ev '^(_|PWD|SHLVL|CONSUL_INDEX)='
               ulimit -Sa; umask; nice; pwd; grep ^SigBlk /proc/self/status
               readlink /proc/self/fd/0 | tr -d 0-9
@@ -35,7 +33,8 @@ final class ProcessComparisonIT {
             mv "$0.new" "$0"
             """;
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @Test
     void childrenSeeSameSettingsAndParentAsWithConsul() throws IOException {
@@ -52,19 +51,17 @@ final class ProcessComparisonIT {
         Path outputs = Files.createTempDirectory(directory, "outputs");
         Path check = outputs.resolve("check");
         Path handler = outputs.resolve("handler");
-        String starter =
-                "ulimit -Sn 1000; exec env -i PATH=\"$PATH\" JAVA_HOME=\"$JAVA_HOME\" %s \"$0\" \"$@\""
-                        .formatted(VARIABLES);
-        try (AgentProcess agent =
-                AgentProcess.agent()
-                        .commandPrefix(List.of("sh", "-c", starter))
-                        .command(link)
-                        .with("disable_update_check", true)
-                        .with("performance", Map.of("raft_multiplier", 1))
-                        .with("enable_local_script_checks", true)
-                        .with("check", Map.of("name", "c", "interval", "1s", "args", probe(check)))
-                        .with("watches", List.of(Map.of("type", "nodes", "args", probe(handler))))
-                        .prepare()) {
+        String starter = "ulimit -Sn 1000; exec env -i PATH=\"$PATH\" JAVA_HOME=\"$JAVA_HOME\" %s \"$0\" \"$@\""
+                .formatted(VARIABLES);
+        try (AgentProcess agent = AgentProcess.agent()
+                .commandPrefix(List.of("sh", "-c", starter))
+                .command(link)
+                .with("disable_update_check", true)
+                .with("performance", Map.of("raft_multiplier", 1))
+                .with("enable_local_script_checks", true)
+                .with("check", Map.of("name", "c", "interval", "1s", "args", probe(check)))
+                .with("watches", List.of(Map.of("type", "nodes", "args", probe(handler))))
+                .prepare()) {
             await().until(() -> {
                 // Consul exits if a busy host makes it miss its startup deadline.
                 if (!agent.isAlive()) {

@@ -14,8 +14,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Sends the same random API calls to a registry agent and to a real Consul agent, and compares the
- * responses and the resulting state. {@code dev/install/consul.sh} provides the Consul binary.
+ * Sends the same random API calls to a registry agent and to a real Consul agent, and compares the responses and the
+ * resulting state. {@code dev/install/consul.sh} provides the Consul binary.
  */
 @Execution(ExecutionMode.CONCURRENT)
 @RequiresPrograms("python3")
@@ -38,8 +38,8 @@ final class RandomCallsIT {
     }
 
     /**
-     * Compares the registry with Consul on call sequences that are generated from new seeds. If
-     * this test prints a failing sequence, add that sequence unchanged to {@code sequences.txt}.
+     * Compares the registry with Consul on call sequences that are generated from new seeds. If this test prints a
+     * failing sequence, add that sequence unchanged to {@code sequences.txt}.
      */
     @Tag("soak")
     @Test
@@ -57,12 +57,7 @@ final class RandomCallsIT {
         var arguments = new ArrayList<>(List.of(consul, Launcher.registry().toString()));
         arguments.addAll(List.of(options));
         String output =
-                ConformanceIT.python(
-                        directory,
-                        Map.of(),
-                        0,
-                        "random_calls.py",
-                        arguments.toArray(String[]::new));
+                ConformanceIT.python(directory, Map.of(), 0, "random_calls.py", arguments.toArray(String[]::new));
         System.out.println(output.lines().toList().getLast());
     }
 }

@@ -17,8 +17,8 @@ final class RawHttp {
     private final int timeoutMillis;
 
     /**
-     * A response. The status is {@link #NONE} if the connection was closed without an HTTP
-     * response, and {@link #HANG} after a timeout.
+     * A response. The status is {@link #NONE} if the connection was closed without an HTTP response, and {@link #HANG}
+     * after a timeout.
      */
     record Response(int status, String head, String body) {
         static final int NONE = 0;
@@ -42,15 +42,13 @@ final class RawHttp {
     /**
      * Sends a request and blocks until the connection is closed or the timeout expires.
      *
-     * @param endOfInput whether to half-close the connection after sending, like a client that
-     *     aborts its request
+     * @param endOfInput whether to half-close the connection after sending, like a client that aborts its request
      */
     Response send(byte[] request, boolean endOfInput) {
         long deadline = System.nanoTime() + timeoutMillis * 1_000_000L;
         var received = new ByteArrayOutputStream();
         try (var socket = new Socket()) {
-            socket.connect(
-                    new InetSocketAddress(InetAddress.getLoopbackAddress(), port), timeoutMillis);
+            socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), timeoutMillis);
             socket.setTcpNoDelay(true);
             try {
                 socket.getOutputStream().write(request);
@@ -91,8 +89,7 @@ final class RawHttp {
         if (end < 0 || !text.startsWith("HTTP/1.1 ")) {
             return new Response(Response.NONE, text, "");
         }
-        var response =
-                new Response(Integer.parseInt(text.substring(9, 12)), text.substring(0, end), "");
+        var response = new Response(Integer.parseInt(text.substring(9, 12)), text.substring(0, end), "");
         byte[] body = text.substring(end + 4).getBytes(ISO_8859_1);
         if (response.header("Transfer-Encoding").equals("chunked")) {
             body = unchunk(body);
@@ -109,7 +106,8 @@ final class RawHttp {
         int offset = 0;
         while (true) {
             int line = text.indexOf("\r\n", offset);
-            int length = line < 0 ? 0 : Integer.parseInt(text.substring(offset, line).strip(), 16);
+            int length =
+                    line < 0 ? 0 : Integer.parseInt(text.substring(offset, line).strip(), 16);
             if (length == 0 || line + 2 + length > chunked.length) {
                 return body.toByteArray();
             }

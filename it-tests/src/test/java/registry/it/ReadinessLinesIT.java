@@ -18,24 +18,22 @@ final class ReadinessLinesIT {
 
     @Test
     void devAgentIsUsableAfterFirstLeaderLine() throws Exception {
-        try (AgentProcess agent =
-                withoutStderr()
-                        .arguments("-dev")
-                        .without("log_level")
-                        .with("services", List.of(Map.of("name", "web")))
-                        .prepare()) {
+        try (AgentProcess agent = withoutStderr()
+                .arguments("-dev")
+                .without("log_level")
+                .with("services", List.of(Map.of("name", "web")))
+                .prepare()) {
             agent.spawn();
 
             awaitLine(agent, ACQUIRED);
             assertThat(agent.get("/v1/catalog/services").text()).contains("consul", "web");
             assertThat(agent.put("/v1/session/create", "")).contains("ID");
 
-            await().until(() ->
-                    agent.log()
-                                    .lines()
-                                    .filter(line -> line.endsWith("agent: Node info in sync"))
-                                    .count()
-                            == 2);
+            await().until(() -> agent.log()
+                            .lines()
+                            .filter(line -> line.endsWith("agent: Node info in sync"))
+                            .count()
+                    == 2);
             assertThat(agent.log())
                     .containsOnlyOnce(ACQUIRED)
                     .contains("agent: Synced service: service=web\n")
@@ -55,11 +53,10 @@ final class ReadinessLinesIT {
         int[] ports = Ports.free(5);
         try (AgentProcess first = member("s1", ports).ports(ports).prepare();
                 AgentProcess second = member("s2", ports).prepare();
-                AgentProcess client =
-                        member("c1", ports)
-                                .with("server", false)
-                                .without("bootstrap_expect")
-                                .prepare()) {
+                AgentProcess client = member("c1", ports)
+                        .with("server", false)
+                        .without("bootstrap_expect")
+                        .prepare()) {
             for (AgentProcess agent : List.of(first, client)) {
                 agent.spawn();
                 awaitLine(agent, RUNNING);
@@ -70,9 +67,7 @@ final class ReadinessLinesIT {
             second.spawn();
             List<AgentProcess> agents = List.of(second, first, client);
             for (AgentProcess agent : agents) {
-                awaitLine(
-                        agent,
-                        (agent.equals(client) ? "agent.client: " : "agent.server: ") + ELECTED);
+                awaitLine(agent, (agent.equals(client) ? "agent.client: " : "agent.server: ") + ELECTED);
                 assertThat(agent.put("/v1/kv/color", "blue")).contains("true");
             }
 
@@ -81,7 +76,8 @@ final class ReadinessLinesIT {
             awaitLine(client, SYNCED);
             assertThat(client.put("/v1/session/create", "")).contains("ID");
 
-            assertThat(first.send("POST", "/v1/operator/raft/transfer-leader", "").status())
+            assertThat(first.send("POST", "/v1/operator/raft/transfer-leader", "")
+                            .status())
                     .isEqualTo(200);
             for (AgentProcess agent : agents) {
                 awaitLine(agent, ELECTED + ": payload=s1");
@@ -100,8 +96,7 @@ final class ReadinessLinesIT {
     }
 
     private static AgentProcess.Builder withoutStderr() {
-        return AgentProcess.agent()
-                .commandPrefix(List.of("sh", "-c", "exec \"$@\" 2>/dev/null", "sh"));
+        return AgentProcess.agent().commandPrefix(List.of("sh", "-c", "exec \"$@\" 2>/dev/null", "sh"));
     }
 
     private static void awaitLine(AgentProcess agent, String line) {

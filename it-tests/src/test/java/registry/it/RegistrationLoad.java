@@ -16,11 +16,10 @@ import org.awaitility.Awaitility;
 import registry.common.client.RegistryClient;
 
 /**
- * A load generator that writes from several threads as fast as the agent responds, and records the
- * acknowledged writes. It writes catalog registrations, agent service registrations and KV entries
- * in equal parts. Each object is written by only one thread, which stores an increasing sequence
- * number in it. An acknowledged write has therefore been lost if its object is missing or has a
- * lower sequence number than that write.
+ * A load generator that writes from several threads as fast as the agent responds, and records the acknowledged writes.
+ * It writes catalog registrations, agent service registrations and KV entries in equal parts. Each object is written by
+ * only one thread, which stores an increasing sequence number in it. An acknowledged write has therefore been lost if
+ * its object is missing or has a lower sequence number than that write.
  */
 final class RegistrationLoad implements AutoCloseable {
     private static final int THREADS = 12;
@@ -29,9 +28,8 @@ final class RegistrationLoad implements AutoCloseable {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(20);
 
     /**
-     * The number of distinct names that each thread uses as KV keys and service IDs. After a thread
-     * has used all of its names, it starts again with the first and overwrites each object with a
-     * higher sequence number.
+     * The number of distinct names that each thread uses as KV keys and service IDs. After a thread has used all of its
+     * names, it starts again with the first and overwrites each object with a higher sequence number.
      */
     private static final int NAMES_PER_THREAD = 60;
 
@@ -44,8 +42,8 @@ final class RegistrationLoad implements AutoCloseable {
     private final AtomicInteger acknowledged = new AtomicInteger();
 
     /**
-     * The sequence number of the last acknowledged write to each object. The map key has the form
-     * {@code KIND/NAME}, where the kind is {@code kv}, {@code catalog} or {@code local}.
+     * The sequence number of the last acknowledged write to each object. The map key has the form {@code KIND/NAME},
+     * where the kind is {@code kv}, {@code catalog} or {@code local}.
      */
     private final Map<String, Integer> lastAcknowledged = new ConcurrentHashMap<>();
 
@@ -65,10 +63,7 @@ final class RegistrationLoad implements AutoCloseable {
         }
     }
 
-    /**
-     * Stops all writers and waits for them. Their last writes may or may not have been
-     * acknowledged.
-     */
+    /** Stops all writers and waits for them. Their last writes may or may not have been acknowledged. */
     void stop() throws InterruptedException {
         running = false;
         for (Thread thread : threads) {
@@ -112,18 +107,16 @@ final class RegistrationLoad implements AutoCloseable {
     }
 
     /**
-     * Returns the sequence number that is currently stored in each object, with the same map keys
-     * as {@code lastAcknowledged}. A service that was registered through the agent API is included
-     * only if it exists both on the agent and in the catalog.
+     * Returns the sequence number that is currently stored in each object, with the same map keys as
+     * {@code lastAcknowledged}. A service that was registered through the agent API is included only if it exists both
+     * on the agent and in the catalog.
      */
     private Map<String, Integer> present() throws IOException, InterruptedException {
         var present = new ConcurrentHashMap<String, Integer>();
         for (JsonNode pair : read("/v1/kv/load/?recurse")) {
             String key = pair.get("Key").asText();
-            String value =
-                    new String(
-                            java.util.Base64.getDecoder().decode(pair.get("Value").asText()),
-                            StandardCharsets.UTF_8);
+            String value = new String(
+                    java.util.Base64.getDecoder().decode(pair.get("Value").asText()), StandardCharsets.UTF_8);
             present.put("kv/" + key.substring("load/".length()), Integer.parseInt(value));
         }
         for (JsonNode instance : read("/v1/catalog/service/load")) {
@@ -135,7 +128,8 @@ final class RegistrationLoad implements AutoCloseable {
         for (JsonNode instance : read("/v1/catalog/service/local")) {
             String id = instance.get("ServiceID").asText();
             if (local.has(id)) {
-                present.put("local/" + id, instance.get("ServiceMeta").get("number").asInt());
+                present.put(
+                        "local/" + id, instance.get("ServiceMeta").get("number").asInt());
             }
         }
         return present;
@@ -166,37 +160,17 @@ final class RegistrationLoad implements AutoCloseable {
         int number = ++next[id];
         String name = id + "-" + (number / 3) % NAMES_PER_THREAD;
         switch (number % 3) {
-            case 0 ->
-                    put(
-                            client,
-                            "kv/" + name,
-                            number,
-                            "/v1/kv/load/" + name,
-                            Integer.toString(number));
+            case 0 -> put(client, "kv/" + name, number, "/v1/kv/load/" + name, Integer.toString(number));
             case 1 ->
-                    put(
-                            client,
-                            "catalog/" + name,
-                            number,
-                            "/v1/catalog/register",
-                            CATALOG.formatted(name, name, number));
+                put(client, "catalog/" + name, number, "/v1/catalog/register", CATALOG.formatted(name, name, number));
             default ->
-                    put(
-                            client,
-                            "local/" + name,
-                            number,
-                            "/v1/agent/service/register",
-                            LOCAL.formatted(name, number));
+                put(client, "local/" + name, number, "/v1/agent/service/register", LOCAL.formatted(name, number));
         }
     }
 
     private void put(RegistryClient client, String name, int number, String path, String body)
             throws IOException, InterruptedException {
-        var response =
-                client.put(
-                        path,
-                        body.replace('\'', '"').getBytes(StandardCharsets.UTF_8),
-                        REQUEST_TIMEOUT);
+        var response = client.put(path, body.replace('\'', '"').getBytes(StandardCharsets.UTF_8), REQUEST_TIMEOUT);
         if (response.status() == 200) {
             lastAcknowledged.put(name, number);
             acknowledged.incrementAndGet();

@@ -18,26 +18,26 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests how an agent reloads its configuration directory. A reload must not modify the catalog
- * entries of unchanged services and checks. If a file is invalid, the agent must keep its running
- * configuration.
+ * Tests how an agent reloads its configuration directory. A reload must not modify the catalog entries of unchanged
+ * services and checks. If a file is invalid, the agent must keep its running configuration.
  */
 final class ReloadIT {
     private static final String NO_FILES_WARNING = "no configuration files to reload";
 
-    @TempDir private Path consulD;
-    @AutoClose private AgentProcess agent;
+    @TempDir
+    private Path consulD;
+
+    @AutoClose
+    private AgentProcess agent;
 
     @BeforeEach
     void startWithTwoFiles() throws IOException {
-        writeConfig(
-                "web.json",
-                "{'service': {'name': 'web', 'port': 80, 'check': {'id': 'web-ttl', 'ttl': '24h'}}}");
-        writeConfig(
-                "db.json",
-                "{'services': [{'name': 'db', 'port': 1}, {'name': 'cache', 'port': 2}]}");
+        writeConfig("web.json", "{'service': {'name': 'web', 'port': 80, 'check': {'id': 'web-ttl', 'ttl': '24h'}}}");
+        writeConfig("db.json", "{'services': [{'name': 'db', 'port': 1}, {'name': 'cache', 'port': 2}]}");
         writeConfig("key.json", "{'encrypt': 'MDEyMzQ1Njc4OWFiY2RlZg=='}");
-        agent = AgentProcess.agent().arguments("-config-dir", consulD.toString()).start();
+        agent = AgentProcess.agent()
+                .arguments("-config-dir", consulD.toString())
+                .start();
         await().untilAsserted(() -> {
             for (String service : List.of("web", "db", "cache")) {
                 assertThat(instance(service).isMissingNode()).as(service).isFalse();
@@ -53,9 +53,7 @@ final class ReloadIT {
         long cache = modifyIndex("cache");
         long check = checkIndex("web-ttl");
 
-        writeConfig(
-                "db.json",
-                "{'services': [{'name': 'db', 'port': 11}, {'name': 'cache', 'port': 2}]}");
+        writeConfig("db.json", "{'services': [{'name': 'db', 'port': 11}, {'name': 'cache', 'port': 2}]}");
         writeConfig("new.json", "{'service': {'name': 'new', 'port': 4}}");
         agent.signal("HUP");
         await().untilAsserted(() -> {
@@ -118,10 +116,9 @@ final class ReloadIT {
         String next = "ZmVkY2JhOTg3NjU0MzIxMA==";
         for (String method : List.of("POST", "PUT")) {
             byte[] key = ("{\"Key\": \"" + next + "\"}").getBytes(StandardCharsets.UTF_8);
-            assertThat(
-                            agent.client()
-                                    .send(method, "/v1/operator/keyring", key, WAIT_TIMEOUT)
-                                    .status())
+            assertThat(agent.client()
+                            .send(method, "/v1/operator/keyring", key, WAIT_TIMEOUT)
+                            .status())
                     .isEqualTo(200);
         }
         writeConfig("key.json", "{'encrypt': '" + next + "'}");
@@ -134,7 +131,8 @@ final class ReloadIT {
     void warnsWhenAgentHasNoConfigurationFiles() {
         // Replaces "-config-file FILE" with "-hcl CONTENTS".
         var inlineConfig = List.of("sh", "-c", "exec \"$0\" agent -hcl \"$(cat \"$3\")\"");
-        try (AgentProcess bare = AgentProcess.agent().commandPrefix(inlineConfig).start()) {
+        try (AgentProcess bare =
+                AgentProcess.agent().commandPrefix(inlineConfig).start()) {
             assertThat(bare.log()).doesNotContain(NO_FILES_WARNING);
 
             assertThat(bare.cli("reload").exit()).isZero();
@@ -146,9 +144,7 @@ final class ReloadIT {
 
     @Test
     void loadsRejectedScriptCheckAsTheCliAdvises() throws Exception {
-        writeConfig(
-                "job.json",
-                "{'service': {'name': 'job', 'check': {'args': ['false'], 'interval': '1s'}}}");
+        writeConfig("job.json", "{'service': {'name': 'job', 'check': {'args': ['false'], 'interval': '1s'}}}");
         Launcher.Result register =
                 agent.cli("services", "register", consulD.resolve("job.json").toString());
         assertThat(register.exit()).isEqualTo(1);
@@ -156,21 +152,18 @@ final class ReloadIT {
 
         put("/v1/agent/reload", "");
         await().untilAsserted(() ->
-                assertThat(check("service:job").path("Output").asText())
-                        .isEqualTo("exit status 1"));
+                assertThat(check("service:job").path("Output").asText()).isEqualTo("exit status 1"));
     }
 
     /** Runs the commands of {@code systemctl reload registry}. */
     private Launcher.Result runExecReload() throws IOException {
         String prefix = "ExecReload=";
-        String script =
-                Files.readAllLines(Launcher.home().resolve("etc/systemd/registry.service")).stream()
-                        .filter(line -> line.startsWith(prefix))
-                        .map(line -> line.substring(prefix.length()))
-                        .collect(Collectors.joining("\n"))
-                        .replace("/opt/registry", Launcher.home().toString());
-        return Launcher.run(
-                List.of("sh", "-ec", script), Map.of("MAINPID", String.valueOf(agent.pid())), "");
+        String script = Files.readAllLines(Launcher.home().resolve("etc/systemd/registry.service")).stream()
+                .filter(line -> line.startsWith(prefix))
+                .map(line -> line.substring(prefix.length()))
+                .collect(Collectors.joining("\n"))
+                .replace("/opt/registry", Launcher.home().toString());
+        return Launcher.run(List.of("sh", "-ec", script), Map.of("MAINPID", String.valueOf(agent.pid())), "");
     }
 
     private String summary() throws Exception {
@@ -186,8 +179,8 @@ final class ReloadIT {
     }
 
     /**
-     * Returns the first catalog instance of a service. Returns Jackson's {@code MissingNode} if the
-     * service has no instances.
+     * Returns the first catalog instance of a service. Returns Jackson's {@code MissingNode} if the service has no
+     * instances.
      */
     private JsonNode instance(String service) throws Exception {
         return agent.getJson("/v1/catalog/service/" + service).path(0);

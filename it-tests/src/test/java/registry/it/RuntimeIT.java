@@ -29,24 +29,21 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
 
 /**
- * Tests behavior that a JVM provides and that the native executable must match, and the use of
- * libraries that otherwise only unit tests reach. {@code make native-metadata} runs these tests on
- * the JVM.
+ * Tests behavior that a JVM provides and that the native executable must match, and the use of libraries that otherwise
+ * only unit tests reach. {@code make native-metadata} runs these tests on the JVM.
  */
 @Tag("native")
 final class RuntimeIT {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @Test
     void lockPassesJvmOptionsToItsCommandAndSurvivesUnusedSignals() throws Exception {
-        Path script =
-                Files.writeString(
-                        directory.resolve("job"),
-                        "kill -QUIT $PPID; kill -USR2 $PPID; echo \"$@\" >\"$0.out\"");
+        Path script = Files.writeString(
+                directory.resolve("job"), "kill -QUIT $PPID; kill -USR2 $PPID; echo \"$@\" >\"$0.out\"");
         String options = "-Xmx1g -Dkey=value -XX:+UseG1GC -cp job.jar";
         try (AgentProcess agent = AgentProcess.agent().start()) {
-            Launcher.Result result =
-                    agent.cli(("lock -shell=false job sh " + script + " " + options).split(" "));
+            Launcher.Result result = agent.cli(("lock -shell=false job sh " + script + " " + options).split(" "));
             assertThat(result.exit()).as(result.all()).isZero();
             assertThat(directory.resolve("job.out")).hasContent(options);
         }
@@ -72,8 +69,7 @@ final class RuntimeIT {
     @Test
     void reapsOrphansOfScriptChecksAsPid1() throws Exception {
         assumeTrue(isRoot(), "PID namespaces need root");
-        String script =
-                """
+        String script = """
                 orphan=$(sleep 0.1 >/dev/null 2>&1 & echo $!)
                 while [ -e /proc/$orphan ]; do sleep 0.01; done; echo reaped
                 """;
@@ -87,27 +83,22 @@ final class RuntimeIT {
 
     @ParameterizedTest
     @CsvSource({"'', 400", "300m, 300"})
-    void heapIsHalfOfTheContainersMemoryUnlessOverridden(String heap, long mebibytes)
-            throws Exception {
+    void heapIsHalfOfTheContainersMemoryUnlessOverridden(String heap, long mebibytes) throws Exception {
         assumeTrue(isRoot(), "cgroups need root");
         Path version1 = Path.of("/sys/fs/cgroup/memory");
         boolean isVersion1 = Files.isDirectory(version1);
-        Path cgroup =
-                Files.createTempDirectory(isVersion1 ? version1 : version1.getParent(), "registry");
-        Files.writeString(
-                cgroup.resolve(isVersion1 ? "memory.limit_in_bytes" : "memory.max"), "800M");
+        Path cgroup = Files.createTempDirectory(isVersion1 ? version1 : version1.getParent(), "registry");
+        Files.writeString(cgroup.resolve(isVersion1 ? "memory.limit_in_bytes" : "memory.max"), "800M");
         var enter = List.of("sh", "-c", "echo $$ >$0/cgroup.procs && exec \"$@\"", "" + cgroup);
-        try (AgentProcess agent =
-                AgentProcess.agent()
-                        .commandPrefix(enter)
-                        .environment("REGISTRY_HEAP", heap)
-                        .start()) {
+        try (AgentProcess agent = AgentProcess.agent()
+                .commandPrefix(enter)
+                .environment("REGISTRY_HEAP", heap)
+                .start()) {
             assertThat(agent.getJson("/v1/agent/metrics").path("Gauges"))
                     .filteredOn(gauge -> gauge.path("Name").asText().endsWith("heap_max_bytes"))
                     .singleElement()
                     .satisfies(gauge ->
-                            assertThat(gauge.path("Value").asLong() >> 20)
-                                    .isBetween(mebibytes - 8, mebibytes));
+                            assertThat(gauge.path("Value").asLong() >> 20).isBetween(mebibytes - 8, mebibytes));
         } finally {
             Files.delete(cgroup);
         }
@@ -118,11 +109,9 @@ final class RuntimeIT {
     void startsWhileNameServersAreSilent() throws Exception {
         assumeTrue(isRoot(), "mounts need root");
         String nameServer = "127.53.0.1";
-        Path config =
-                Files.writeString(
-                        directory.resolve("resolv.conf"),
-                        ("nameserver " + nameServer + "\n").repeat(3)
-                                + "options timeout:30 attempts:5\n");
+        Path config = Files.writeString(
+                directory.resolve("resolv.conf"),
+                ("nameserver " + nameServer + "\n").repeat(3) + "options timeout:30 attempts:5\n");
         String script = "hostname unlisted && mount --bind $0 /etc/resolv.conf && exec \"$@\"";
         var unshare = List.of("unshare", "--mount", "--uts", "sh", "-c", script, "" + config);
         try (var _ = new DatagramSocket(new InetSocketAddress(nameServer, 53));
@@ -146,8 +135,7 @@ final class RuntimeIT {
         Certificates certificates = Certificates.in(directory);
         int port = Ports.free(1)[0];
         String install = "mount --bind $0 /etc/ssl/certs/ca-certificates.crt && exec \"$@\"";
-        String checks =
-                """
+        String checks = """
                 checks = [
                   {name = "http", http = "https://TARGET/v1/status/leader", interval = "1s"},
                   {name = "h2ping", h2ping = "TARGET", interval = "1s"},
@@ -157,21 +145,18 @@ final class RuntimeIT {
                   {name = "docker", docker_container_id = "none", args = ["true"], interval = "1s"},
                 ]
                 """;
-        AgentProcess.Builder checker =
-                AgentProcess.agent()
-                        .environment("SSL_CERT_FILE", "")
-                        .environment("SSL_CERT_DIR", "")
-                        .arguments("-hcl", checks.replace("TARGET", "localhost:" + port));
+        AgentProcess.Builder checker = AgentProcess.agent()
+                .environment("SSL_CERT_FILE", "")
+                .environment("SSL_CERT_DIR", "")
+                .arguments("-hcl", checks.replace("TARGET", "localhost:" + port));
         if (isInstalled) {
-            checker.commandPrefix(
-                    List.of("unshare", "--mount", "sh", "-c", install, "" + certificates.ca()));
+            checker.commandPrefix(List.of("unshare", "--mount", "sh", "-c", install, "" + certificates.ca()));
         }
-        try (AgentProcess _ =
-                        certificates
-                                .addTo(AgentProcess.agent())
-                                .with("verify_incoming_https", false)
-                                .httpsPort(port)
-                                .start();
+        try (AgentProcess _ = certificates
+                        .addTo(AgentProcess.agent())
+                        .with("verify_incoming_https", false)
+                        .httpsPort(port)
+                        .start();
                 AgentProcess agent = checker.start()) {
             await().untilAsserted(() -> {
                 // The last three checks have no server. They only have to run.
@@ -190,27 +175,24 @@ final class RuntimeIT {
     /** The JDK tolerates a noncritical extension that it cannot parse. */
     @Test
     void servesAndChecksCertificateWithIrregularExtensions() throws Exception {
-        String script =
-                """
+        String script = """
                 cd "$0" && openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out cert.pem \
                   -subj /CN=localhost -addext subjectAltName=DNS:localhost \
                   -addext 'crlDistributionPoints=URI:http://pki.example/Issuing CA.crl' \
                   -addext 'authorityInfoAccess=caIssuers;URI:file://\\\\pki\\ca.crt' \
                   -addext 'issuerAltName=otherName:2.5.29.20;UTF8:x' -addext freshestCRL=DER:0101
                 """;
-        Launcher.Result result =
-                Launcher.run(List.of("sh", "-c", script, "" + directory), Map.of(), "");
+        Launcher.Result result = Launcher.run(List.of("sh", "-c", script, "" + directory), Map.of(), "");
         assertThat(result.exit()).as(result.all()).isZero();
         int port = Ports.free(1)[0];
         String url = "https://localhost:" + port + "/v1/status/leader";
-        try (AgentProcess agent =
-                AgentProcess.agent()
-                        .environment("SSL_CERT_FILE", directory + "/cert.pem")
-                        .with("cert_file", directory + "/cert.pem")
-                        .with("key_file", directory + "/key.pem")
-                        .with("check", Map.of("name", "c", "interval", "1s", "http", url))
-                        .httpsPort(port)
-                        .start()) {
+        try (AgentProcess agent = AgentProcess.agent()
+                .environment("SSL_CERT_FILE", directory + "/cert.pem")
+                .with("cert_file", directory + "/cert.pem")
+                .with("key_file", directory + "/key.pem")
+                .with("check", Map.of("name", "c", "interval", "1s", "http", url))
+                .httpsPort(port)
+                .start()) {
             await().until(
                             () -> check(agent, "c"),
                             check -> check.path("Status").asText().equals("passing"));
@@ -220,15 +202,13 @@ final class RuntimeIT {
     /** An RSA key comes from a JWKS URL, and the other keys from the auth method. */
     @ParameterizedTest
     @CsvSource({"RS256, RSA, 2048, SHA256withRSA", "ES256, EC, 256, SHA256withECDSAinP1363Format"})
-    void logsInWithJwt(String algorithm, String keyType, int bits, String signatureType)
-            throws Exception {
+    void logsInWithJwt(String algorithm, String keyType, int bits, String signatureType) throws Exception {
         var generator = KeyPairGenerator.getInstance(keyType);
         generator.initialize(bits);
         KeyPair keys = generator.generateKeyPair();
         long now = Instant.now().getEpochSecond();
         var claims = Map.of("iat", now, "exp", now + 3600, "team", Map.of("ids", List.of(1, "a")));
-        String signed =
-                base64(Json.write(Map.of("alg", algorithm))) + "." + base64(Json.write(claims));
+        String signed = base64(Json.write(Map.of("alg", algorithm))) + "." + base64(Json.write(claims));
         var signature = Signature.getInstance(signatureType);
         signature.initSign(keys.getPrivate());
         signature.update(signed.getBytes(UTF_8));
@@ -236,22 +216,17 @@ final class RuntimeIT {
 
         HttpServer provider = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
         provider.start();
-        try (AgentProcess agent =
-                AgentProcess.agent()
-                        .denyByDefault("initial_management", UUID.randomUUID().toString())
-                        .start()) {
-            agent.put(
-                    "/v1/acl/auth-method",
-                    """
+        try (AgentProcess agent = AgentProcess.agent()
+                .denyByDefault("initial_management", UUID.randomUUID().toString())
+                .start()) {
+            agent.put("/v1/acl/auth-method", """
                     {"Name": "ci", "Type": "jwt", "Config": {"JWTSupportedAlgs": ["%s"], %s}}
-                    """
-                            .formatted(algorithm, publish(keys, provider)));
+                    """.formatted(algorithm, publish(keys, provider)));
             agent.put(
                     "/v1/acl/binding-rule",
                     "{\"AuthMethod\": \"ci\", \"BindType\": \"service\", \"BindName\": \"web\"}");
             String login = "{\"AuthMethod\": \"ci\", \"BearerToken\": \"" + jwt + "\"}";
-            assertThat(agent.send("POST", "/v1/acl/login", login).text())
-                    .contains("\"ServiceName\":\"web\"");
+            assertThat(agent.send("POST", "/v1/acl/login", login).text()).contains("\"ServiceName\":\"web\"");
         } finally {
             provider.stop(0);
         }
@@ -261,17 +236,16 @@ final class RuntimeIT {
     private static String publish(KeyPair keys, HttpServer provider) {
         if (!(keys.getPublic() instanceof RSAPublicKey rsa)) {
             return "\"JWTValidationPubKeys\": [\"-----BEGIN PUBLIC KEY-----\\n%s\\n-----END PUBLIC KEY-----\"]"
-                    .formatted(Base64.getEncoder().encodeToString(keys.getPublic().getEncoded()));
+                    .formatted(
+                            Base64.getEncoder().encodeToString(keys.getPublic().getEncoded()));
         }
         var key = Map.of("kty", "RSA", "e", "AQAB", "n", base64(rsa.getModulus().toByteArray()));
-        provider.createContext(
-                "/",
-                exchange -> {
-                    try (exchange) {
-                        exchange.sendResponseHeaders(200, 0);
-                        exchange.getResponseBody().write(Json.write(Map.of("keys", List.of(key))));
-                    }
-                });
+        provider.createContext("/", exchange -> {
+            try (exchange) {
+                exchange.sendResponseHeaders(200, 0);
+                exchange.getResponseBody().write(Json.write(Map.of("keys", List.of(key))));
+            }
+        });
         return "\"JWKSURL\": \"http://127.0.0.1:" + provider.getAddress().getPort() + "/\"";
     }
 

@@ -7,9 +7,9 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 
 /**
- * A JUnit extension that injects one shared agent into tests with an {@link AgentProcess}
- * parameter, and prints the last lines of the agent's log when a test fails. Tests must use unique
- * names for the keys and services that they create, and must leave the agent running.
+ * A JUnit extension that injects one shared agent into tests with an {@link AgentProcess} parameter, and prints the
+ * last lines of the agent's log when a test fails. Tests must use unique names for the keys and services that they
+ * create, and must leave the agent running.
  */
 final class SharedAgentExtension implements ParameterResolver, TestExecutionExceptionHandler {
     private static @Nullable AgentProcess agent;
@@ -25,15 +25,14 @@ final class SharedAgentExtension implements ParameterResolver, TestExecutionExce
     }
 
     @Override
-    public void handleTestExecutionException(ExtensionContext context, Throwable failure)
-            throws Throwable {
+    public void handleTestExecutionException(ExtensionContext context, Throwable failure) throws Throwable {
         System.err.println(context.getDisplayName() + " failed: " + shared().logTail());
         throw failure;
     }
 
     /**
-     * Returns the shared agent, which runs until this JVM exits. The agent is not kept in a JUnit
-     * store, because under Maven that store is closed after each test class.
+     * Returns the shared agent, which runs until this JVM exits. The agent is not kept in a JUnit store, because under
+     * Maven that store is closed after each test class.
      */
     private static synchronized AgentProcess shared() {
         AgentProcess shared = agent;

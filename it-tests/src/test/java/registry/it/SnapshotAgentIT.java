@@ -20,34 +20,36 @@ import registry.test.TestCluster;
 
 /** Tests the periodic snapshots that servers save when {@code snapshot_agent} is configured. */
 final class SnapshotAgentIT {
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     private List<Path> savedSnapshots() throws IOException {
         if (!Files.isDirectory(dir.resolve("saved"))) {
             return List.of();
         }
         try (var files = Files.list(dir.resolve("saved"))) {
-            return files.filter(file -> file.toString().endsWith(".snap")).sorted().toList();
+            return files.filter(file -> file.toString().endsWith(".snap"))
+                    .sorted()
+                    .toList();
         }
     }
 
     private void awaitNewerSnapshot(Path newest) {
         Awaitility.await()
-                .until(() ->
-                        !savedSnapshots().isEmpty() && !savedSnapshots().getLast().equals(newest));
+                .until(() -> !savedSnapshots().isEmpty()
+                        && !savedSnapshots().getLast().equals(newest));
     }
 
     @Test
     void savesSnapshotsAndResumesAfterKill() throws Exception {
-        try (AgentProcess agent =
-                AgentProcess.agent()
-                        .with(
-                                "snapshot_agent",
-                                Map.of(
-                                        "snapshot", Map.of("interval", "1s", "retain", 2),
-                                        "local_storage",
-                                                Map.of("path", dir.resolve("saved").toString())))
-                        .start()) {
+        try (AgentProcess agent = AgentProcess.agent()
+                .with(
+                        "snapshot_agent",
+                        Map.of(
+                                "snapshot", Map.of("interval", "1s", "retain", 2),
+                                "local_storage",
+                                        Map.of("path", dir.resolve("saved").toString())))
+                .start()) {
             agent.client().put("/v1/kv/a", new byte[] {1}, WAIT_TIMEOUT);
             awaitNewerSnapshot(dir);
             awaitNewerSnapshot(savedSnapshots().getLast());
@@ -56,41 +58,35 @@ final class SnapshotAgentIT {
             agent.restart();
             awaitNewerSnapshot(newest);
             Awaitility.await()
-                    .until(() ->
-                            agent.get("/v1/agent/metrics")
-                                    .text()
-                                    .contains("snapshot_agent.last_success"));
+                    .until(() -> agent.get("/v1/agent/metrics").text().contains("snapshot_agent.last_success"));
             // Old snapshots are deleted after the new one appears, and the kill may have left an
             // extra one behind.
             Awaitility.await()
                     .pollDelay(Duration.ZERO)
                     .untilAsserted(() -> assertThat(savedSnapshots()).hasSizeBetween(1, 3));
         }
-        assertThat(
-                        Launcher.run(
-                                        "",
-                                        "snapshot",
-                                        "inspect",
-                                        savedSnapshots().getLast().toString())
-                                .exit())
+        assertThat(Launcher.run(
+                                "",
+                                "snapshot",
+                                "inspect",
+                                savedSnapshots().getLast().toString())
+                        .exit())
                 .isZero();
     }
 
     @Test
     void savesSnapshotsWithoutTokenUntilQuorumIsLost() throws Exception {
         Path config = dir.resolve("agent.hcl");
-        Files.writeString(
-                config,
-                """
+        Files.writeString(config, """
                 leave_on_terminate = true
                 acl { enabled = true, default_policy = "deny" }
                 snapshot_agent {
                   snapshot { interval = "1s" }
                   local_storage { path = "%s" }
                 }
-                """
-                        .formatted(dir.resolve("saved")));
-        try (TestCluster cluster = TestCluster.of(3, "-clients=0", "-config=" + config).start()) {
+                """.formatted(dir.resolve("saved")));
+        try (TestCluster cluster =
+                TestCluster.of(3, "-clients=0", "-config=" + config).start()) {
             awaitNewerSnapshot(dir);
 
             // Only the live server whose name sorts first saves snapshots. When that server
@@ -107,8 +103,7 @@ final class SnapshotAgentIT {
             awaitNewerSnapshot(savedSnapshots().getLast());
             try (var archive =
                     new GZIPInputStream(Files.newInputStream(savedSnapshots().getLast()))) {
-                assertThat(new String(archive.readAllBytes(), ISO_8859_1))
-                        .contains("acknowledged-key");
+                assertThat(new String(archive.readAllBytes(), ISO_8859_1)).contains("acknowledged-key");
             }
             try (var anonymous = new RegistryClient(owner.http(), null)) {
                 assertThat(anonymous.get("/v1/snapshot?stale", WAIT_TIMEOUT).status())
@@ -125,7 +120,6 @@ final class SnapshotAgentIT {
 
     private static void awaitUnconfirmedAttempt(Agent server) {
         int offset = server.log().length();
-        Awaitility.await()
-                .until(() -> server.log().substring(offset).contains("no leader has confirmed"));
+        Awaitility.await().until(() -> server.log().substring(offset).contains("no leader has confirmed"));
     }
 }

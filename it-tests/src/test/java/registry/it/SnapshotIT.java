@@ -28,14 +28,15 @@ import registry.common.client.RegistryClient.Response;
 import registry.common.os.DurableFiles;
 
 /**
- * Tests saving and restoring snapshots. A restore must be atomic, and must also work in a cluster
- * other than the one that saved the snapshot.
+ * Tests saving and restoring snapshots. A restore must be atomic, and must also work in a cluster other than the one
+ * that saved the snapshot.
  */
 final class SnapshotIT {
     private static final int KEYS = 40;
     private static final int VALUE_BYTES = 60_000;
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     private static byte[] save(AgentProcess agent) throws IOException {
         var out = new ByteArrayOutputStream();
@@ -43,9 +44,7 @@ final class SnapshotIT {
         return out.toByteArray();
     }
 
-    /**
-     * Writes incompressible data generated from {@code seed}, so that a restore needs many chunks.
-     */
+    /** Writes incompressible data generated from {@code seed}, so that a restore needs many chunks. */
     private static void fill(AgentProcess agent, long seed) throws Exception {
         var random = new Random(seed);
         var value = new byte[VALUE_BYTES];
@@ -56,10 +55,7 @@ final class SnapshotIT {
         agent.put("/v1/kv/which", Long.toString(seed));
     }
 
-    /**
-     * Asserts that all keys were written by the same call to {@link #fill}, and returns the seed of
-     * that call.
-     */
+    /** Asserts that all keys were written by the same call to {@link #fill}, and returns the seed of that call. */
     private static long verifiedSeed(AgentProcess agent) throws Exception {
         long seed = Long.parseLong(agent.get("/v1/kv/which?raw").text());
         var random = new Random(seed);
@@ -80,10 +76,8 @@ final class SnapshotIT {
             Path file = Files.write(dir.resolve("a.snap"), save(agent));
             agent.put("/v1/kv/a", "later");
             long index = agent.get("/v1/kv/a").index().orElseThrow();
-            CompletableFuture<Response> waiting =
-                    getAsync(agent, "/v1/kv/a?wait=10m&index=" + index);
-            CompletableFuture<Response> listing =
-                    getAsync(agent, "/v1/catalog/nodes?wait=10m&index=" + index);
+            CompletableFuture<Response> waiting = getAsync(agent, "/v1/kv/a?wait=10m&index=" + index);
+            CompletableFuture<Response> listing = getAsync(agent, "/v1/catalog/nodes?wait=10m&index=" + index);
             assertThat(agent.client().upload("/v1/snapshot", file).status()).isEqualTo(200);
             assertThat(waiting.get(WAKEUP_SECONDS, TimeUnit.SECONDS).index().orElseThrow())
                     .isGreaterThan(index);
@@ -94,28 +88,24 @@ final class SnapshotIT {
     }
 
     /**
-     * Verifies that a client agent resyncs its local state after a restore has reverted its catalog
-     * entries. In the snapshot, the service {@code web} is passing. Before the restore, the test
-     * restarts the agent with an empty data directory. This discards the saved status of the
-     * service's TTL check, which resets the check to critical. The test then registers a second
-     * service. Both changes must be in the catalog after the restore.
+     * Verifies that a client agent resyncs its local state after a restore has reverted its catalog entries. In the
+     * snapshot, the service {@code web} is passing. Before the restore, the test restarts the agent with an empty data
+     * directory. This discards the saved status of the service's TTL check, which resets the check to critical. The
+     * test then registers a second service. Both changes must be in the catalog after the restore.
      */
     @Test
     void agentStateOverridesRestoredCatalog() throws Exception {
         int[] ports = Ports.free(5);
         Path data = dir.resolve("c");
         try (AgentProcess server = AgentProcess.agent().ports(ports).start();
-                AgentProcess client =
-                        AgentProcess.agent()
-                                .without("bootstrap_expect")
-                                .with("server", false)
-                                .with("node_name", "c")
-                                .with("retry_join", List.of("127.0.0.1:" + ports[2]))
-                                .with(
-                                        "service",
-                                        Map.of("name", "web", "check", Map.of("ttl", "1h")))
-                                .dataDir(data)
-                                .start()) {
+                AgentProcess client = AgentProcess.agent()
+                        .without("bootstrap_expect")
+                        .with("server", false)
+                        .with("node_name", "c")
+                        .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                        .with("service", Map.of("name", "web", "check", Map.of("ttl", "1h")))
+                        .dataDir(data)
+                        .start()) {
             client.send("PUT", "/v1/agent/check/pass/service:web", "");
             Path saved = Files.write(dir.resolve("a.snap"), save(server));
             client.signal("INT");
@@ -125,11 +115,10 @@ final class SnapshotIT {
             byte[] another = "{\"Name\": \"new\"}".getBytes(UTF_8);
             client.client().put("/v1/agent/service/register", another, WAIT_TIMEOUT);
             assertThat(server.client().upload("/v1/snapshot", saved).status()).isEqualTo(200);
-            awaitWakeUp()
-                    .untilAsserted(() -> {
-                        assertThat(passingInstances(server, "web")).isEqualTo("[]");
-                        assertThat(passingInstances(server, "new")).contains("\"Node\":\"c\"");
-                    });
+            awaitWakeUp().untilAsserted(() -> {
+                assertThat(passingInstances(server, "web")).isEqualTo("[]");
+                assertThat(passingInstances(server, "new")).contains("\"Node\":\"c\"");
+            });
         }
     }
 
@@ -139,10 +128,9 @@ final class SnapshotIT {
     }
 
     /**
-     * Verifies that other users of the host cannot read secrets from the data directory or from a
-     * saved snapshot. The test makes the data directory world-readable, as a package installation
-     * might. It also creates symlinks at the snapshot's output paths, as an attacker would to
-     * redirect the snapshot to another file.
+     * Verifies that other users of the host cannot read secrets from the data directory or from a saved snapshot. The
+     * test makes the data directory world-readable, as a package installation might. It also creates symlinks at the
+     * snapshot's output paths, as an attacker would to redirect the snapshot to another file.
      */
     @Test
     void otherUsersCannotReadSecrets() throws Exception {
@@ -158,9 +146,8 @@ final class SnapshotIT {
         try (AgentProcess agent = AgentProcess.agent().dataDir(data).start()) {
             agent.put("/v1/kv/password", "hunter2");
             for (String format : List.of("registry", "consul")) {
-                assertThat(
-                                agent.cli("snapshot", "save", "-format=" + format, file.toString())
-                                        .exit())
+                assertThat(agent.cli("snapshot", "save", "-format=" + format, file.toString())
+                                .exit())
                         .isZero();
                 assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
                         .isEqualTo("rw-------");
@@ -169,8 +156,7 @@ final class SnapshotIT {
             assertThat(worldReadableFiles(data))
                     .as("files readable by other users")
                     .allSatisfy(each ->
-                            assertThat(Files.readString(each, ISO_8859_1))
-                                    .doesNotContain("hunter2"));
+                            assertThat(Files.readString(each, ISO_8859_1)).doesNotContain("hunter2"));
             assertThat(worldReadableFiles(data.resolve("db"))).isEmpty();
         }
     }
@@ -208,7 +194,8 @@ final class SnapshotIT {
     @Test
     void restoresIntoDifferentClusterWithHigherIndexes() throws Exception {
         try (AgentProcess old = AgentProcess.agent().start();
-                AgentProcess fresh = AgentProcess.agent().with("node_name", "n2").start()) {
+                AgentProcess fresh =
+                        AgentProcess.agent().with("node_name", "n2").start()) {
             fill(old, 1);
             long index = old.get("/v1/kv/which").index().orElseThrow();
             Path file = Files.write(dir.resolve("old.snap"), save(old));
@@ -231,8 +218,7 @@ final class SnapshotIT {
             Path file = Files.write(dir.resolve("one.snap"), save(agent));
             for (int round = 2; round < 4; round++) {
                 fill(agent, round);
-                Thread restore =
-                        Thread.ofVirtual().start(() -> restoreUntilKilled(agent.client(), file));
+                Thread restore = Thread.ofVirtual().start(() -> restoreUntilKilled(agent.client(), file));
                 restore.join(Duration.ofMillis(random.nextInt(250)));
                 agent.kill();
                 restore.join();
@@ -246,8 +232,7 @@ final class SnapshotIT {
             assertThat(agent.dataDir()).isDirectoryNotContaining("glob:**restore-*.snap");
             assertThat(verifiedSeed(agent)).isEqualTo(1);
         }
-        System.out.printf(
-                "kill -9 during restore: 2 kills, %d restored, seed %d%n", restored, seed);
+        System.out.printf("kill -9 during restore: 2 kills, %d restored, seed %d%n", restored, seed);
     }
 
     private static void restoreUntilKilled(RegistryClient client, Path file) {

@@ -20,19 +20,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * An open-loop load generator that sends GET requests to one address at a fixed rate. Requests
- * alternate between a new connection and the connection pool of the JDK's HTTP client, and time out
- * after five seconds. This class does not retry requests, but the JDK's client may resend one if
- * its pooled connection was closed.
+ * An open-loop load generator that sends GET requests to one address at a fixed rate. Requests alternate between a new
+ * connection and the connection pool of the JDK's HTTP client, and time out after five seconds. This class does not
+ * retry requests, but the JDK's client may resend one if its pooled connection was closed.
  */
 final class SteadyLoad implements AutoCloseable {
     private static final Duration REQUEST_TIMEOUT = WAKEUP_TIMEOUT;
 
-    private final HttpClient http =
-            HttpClient.newBuilder()
-                    .version(HttpClient.Version.HTTP_1_1)
-                    .connectTimeout(REQUEST_TIMEOUT)
-                    .build();
+    private final HttpClient http = HttpClient.newBuilder()
+            .version(HttpClient.Version.HTTP_1_1)
+            .connectTimeout(REQUEST_TIMEOUT)
+            .build();
     private final ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor();
     private final RawHttp unpooledClient;
     private final URI target;
@@ -49,12 +47,8 @@ final class SteadyLoad implements AutoCloseable {
         target = URI.create("http://127.0.0.1:" + port + "/");
         unpooledClient = new RawHttp(port, (int) REQUEST_TIMEOUT.toMillis());
         long period = TimeUnit.SECONDS.toNanos(1) / perSecond;
-        ticks =
-                scheduler.scheduleAtFixedRate(
-                        () -> Thread.startVirtualThread(this::send),
-                        0,
-                        period,
-                        TimeUnit.NANOSECONDS);
+        ticks = scheduler.scheduleAtFixedRate(
+                () -> Thread.startVirtualThread(this::send), 0, period, TimeUnit.NANOSECONDS);
     }
 
     int sent() {
@@ -67,22 +61,19 @@ final class SteadyLoad implements AutoCloseable {
     }
 
     /**
-     * Returns a description of each failed request, ignoring the first {@code skipped} requests
-     * that were sent. Callers use this to exclude requests that were in flight when a backend was
-     * killed.
+     * Returns a description of each failed request, ignoring the first {@code skipped} requests that were sent. Callers
+     * use this to exclude requests that were in flight when a backend was killed.
      */
     Collection<String> failuresAfter(int skipped) {
         return failures.tailMap(skipped, false).values();
     }
 
     /**
-     * Returns whether a request that started after {@code nanoTime} has received a successful
-     * response with this body. The arrival time is not used, because a response can be recorded
-     * long after the backend sent it.
+     * Returns whether a request that started after {@code nanoTime} has received a successful response with this body.
+     * The arrival time is not used, because a response can be recorded long after the backend sent it.
      */
     boolean hasSeen(String text, long nanoTime) {
-        return successes.stream()
-                .anyMatch(each -> each.text().equals(text) && each.startNanos() - nanoTime > 0);
+        return successes.stream().anyMatch(each -> each.text().equals(text) && each.startNanos() - nanoTime > 0);
     }
 
     /** Stops sending and waits for the requests in flight. */
@@ -100,18 +91,15 @@ final class SteadyLoad implements AutoCloseable {
             int status;
             String text;
             if (number % 2 == 0) {
-                var response =
-                        unpooledClient.send(
-                                "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
-                                        .getBytes(java.nio.charset.StandardCharsets.UTF_8),
-                                false);
+                var response = unpooledClient.send(
+                        "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
+                                .getBytes(java.nio.charset.StandardCharsets.UTF_8),
+                        false);
                 status = response.status();
                 text = response.body();
             } else {
-                var response =
-                        http.send(
-                                HttpRequest.newBuilder(target).timeout(REQUEST_TIMEOUT).build(),
-                                BodyHandlers.ofString());
+                var response = http.send(
+                        HttpRequest.newBuilder(target).timeout(REQUEST_TIMEOUT).build(), BodyHandlers.ofString());
                 status = response.statusCode();
                 text = response.body();
             }

@@ -32,7 +32,8 @@ final class TerminalIT {
 
     private static AgentProcess agent;
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @BeforeAll
     static void startAgent() {
@@ -48,10 +49,9 @@ final class TerminalIT {
     }
 
     private static Launcher.Result run(String... args) {
-        List<String> command =
-                Stream.concat(Stream.of(Launcher.registry().toString()), Stream.of(args)).toList();
-        return Launcher.run(
-                command, Map.of("CONSUL_HTTP_ADDR", agent.http(), "CONSUL_HTTP_TOKEN", TOKEN), "");
+        List<String> command = Stream.concat(Stream.of(Launcher.registry().toString()), Stream.of(args))
+                .toList();
+        return Launcher.run(command, Map.of("CONSUL_HTTP_ADDR", agent.http(), "CONSUL_HTTP_TOKEN", TOKEN), "");
     }
 
     private static String cli(String... args) {
@@ -93,13 +93,7 @@ final class TerminalIT {
         try (Writer keyboard = process.outputWriter()) {
             keyboard.write(setup + "\r");
             assertCompletes(keyboard, "wh\tw\t", "why", "web");
-            assertCompletes(
-                    keyboard,
-                    "catalog services -node=n\t-ta\t",
-                    "catalog",
-                    "services",
-                    "-node=n1",
-                    "-tags");
+            assertCompletes(keyboard, "catalog services -node=n\t-ta\t", "catalog", "services", "-node=n1", "-tags");
             assertCompletes(keyboard, "kv get ap\ta\t", "kv", "get", UNSAFE_KEY);
             assertCompletes(keyboard, "snapshot save bac\t", "snapshot", "save", "backup.snap");
         } finally {
@@ -113,8 +107,7 @@ final class TerminalIT {
         "bash --norc -i, true",
         "zsh -f -i, bindkey -e && autoload compinit bashcompinit && compinit -u -D && bashcompinit"
     })
-    void tabCompletesCommandsAndFlagsWithConsulsSetup(String shell, String setup)
-            throws IOException {
+    void tabCompletesCommandsAndFlagsWithConsulsSetup(String shell, String setup) throws IOException {
         Process process = startInTerminal(shell);
         try (Writer keyboard = process.outputWriter()) {
             keyboard.write(setup + "; complete -C " + Launcher.registry() + " registry\r");
@@ -127,32 +120,30 @@ final class TerminalIT {
 
     private Process startInTerminal(String shell) throws IOException {
         Prerequisites.requirePrograms("script", shell.split(" ")[0]);
-        var builder =
-                new ProcessBuilder("script", "-qec", shell, "/dev/null")
-                        .directory(directory.toFile())
-                        .redirectErrorStream(true)
-                        .redirectOutput(directory.resolve("screen").toFile());
+        var builder = new ProcessBuilder("script", "-qec", shell, "/dev/null")
+                .directory(directory.toFile())
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve("screen").toFile());
         Launcher.removeConsulVariables(builder);
         builder.environment().putAll(environment());
         return builder.start();
     }
 
     /**
-     * Types arguments after {@code registry} and asserts that the shell completes them to the
-     * expected words. To capture those words, this method inserts a {@code printf} command at the
-     * start of the line. That command writes the words to a file.
+     * Types arguments after {@code registry} and asserts that the shell completes them to the expected words. To
+     * capture those words, this method inserts a {@code printf} command at the start of the line. That command writes
+     * the words to a file.
      */
-    private void assertCompletes(Writer keyboard, String typed, String... expected)
-            throws IOException {
+    private void assertCompletes(Writer keyboard, String typed, String... expected) throws IOException {
         Path words = directory.resolve("words");
         Files.deleteIfExists(words);
         keyboard.write("registry " + typed + BEGINNING_OF_LINE + "printf >words '%s\\n' \r");
         keyboard.flush();
         await().until(() -> Files.exists(words) && Files.size(words) > 0);
-        await().untilAsserted(() ->
-                assertThat(Files.readAllLines(words).stream().skip(1))
-                        .as(Files.readString(directory.resolve("screen")))
-                        .containsExactly(expected));
+        await().untilAsserted(
+                        () -> assertThat(Files.readAllLines(words).stream().skip(1))
+                                .as(Files.readString(directory.resolve("screen")))
+                                .containsExactly(expected));
     }
 
     @Test
@@ -176,9 +167,7 @@ final class TerminalIT {
 
     @Test
     void statusAndWhyAgreeUntilDepartedNodeIsDismissed() throws Exception {
-        agent.put(
-                "/v1/catalog/register",
-                """
+        agent.put("/v1/catalog/register", """
                 {"Node": "db1", "Address": "192.0.2.1", "Service": {"Service": "db", "Port": 5432}}
                 """);
         assertThat(cli("services", "list")).containsPattern("db +db +db1 +192.0.2.1:5432 +passing");
@@ -202,13 +191,13 @@ final class TerminalIT {
     void inspectsSnapshotAsJson() {
         String file = directory.resolve("backup.snap").toString();
         String saved = cli("snapshot", "save", file);
-        JsonNode json = Json.tree(cli("snapshot", "inspect", file, "-format=json").getBytes(UTF_8));
+        JsonNode json =
+                Json.tree(cli("snapshot", "inspect", file, "-format=json").getBytes(UTF_8));
         assertThat(saved).endsWith(" to index " + json.at("/Meta/Index").asLong() + "\n");
-        assertThat(
-                        json.path("Stats")
-                                .valueStream()
-                                .mapToLong(table -> table.path("Sum").asLong())
-                                .sum())
+        assertThat(json.path("Stats")
+                        .valueStream()
+                        .mapToLong(table -> table.path("Sum").asLong())
+                        .sum())
                 .isPositive()
                 .isEqualTo(json.path("TotalSize").asLong());
     }

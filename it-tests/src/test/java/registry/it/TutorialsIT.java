@@ -20,28 +20,24 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Runs the single-host tutorials and the README's example, each in one Bash session, and compares
- * their output with the output that the page shows.
+ * Runs the single-host tutorials and the README's example, each in one Bash session, and compares their output with the
+ * output that the page shows.
  *
- * <p>In a tutorial, a {@code text} block directly after a shell block is the expected output, in
- * which {@code ...} matches any text. A shell block that is not followed by a {@code text} block
- * must print nothing. A block marked {@code sh retry} is repeated until its output matches. Any
- * other block runs once.
+ * <p>In a tutorial, a {@code text} block directly after a shell block is the expected output, in which {@code ...}
+ * matches any text. A shell block that is not followed by a {@code text} block must print nothing. A block marked
+ * {@code sh retry} is repeated until its output matches. Any other block runs once.
  */
 @RequiresPrograms({"curl", "dig", "haproxy", "jq", "python3"})
 final class TutorialsIT {
-    private static final Pattern STEP =
-            Pattern.compile("(?ms)^```sh( retry)?\n(.*?)^```\n(?:\n```text\n(.*?)^```$)?");
+    private static final Pattern STEP = Pattern.compile("(?ms)^```sh( retry)?\n(.*?)^```\n(?:\n```text\n(.*?)^```$)?");
     private static final String END_OF_STEP = "--end of step--\n";
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     private record Step(String commands, String output, boolean retry) {
         static Step of(MatchResult block) {
-            return new Step(
-                    block.group(2),
-                    Objects.requireNonNullElse(block.group(3), ""),
-                    block.group(1) != null);
+            return new Step(block.group(2), Objects.requireNonNullElse(block.group(3), ""), block.group(1) != null);
         }
     }
 
@@ -59,8 +55,7 @@ final class TutorialsIT {
         Files.writeString(directory.resolve("web.json"), readmeBlock("json"));
         Files.writeString(directory.resolve("haproxy.yaml"), readmeBlock("yaml"));
         String[] queryAndOutput = readmeBlock("text").substring("$ ".length()).split("(?<=\n)", 2);
-        String setup =
-                """
+        String setup = """
                 ip address add 10.0.0.4/32 dev lo
                 echo ok >health
                 python3 -m http.server 8080 --bind 0.0.0.0 >web.log 2>&1 &
@@ -69,12 +64,11 @@ final class TutorialsIT {
                 echo 'haproxy: {config: haproxy/haproxy.cfg, socket: haproxy/admin.sock}' >>haproxy.yaml
                 registry-haproxy run -exec -config haproxy.yaml >haproxy.log 2>&1 &
                 """;
-        run(
-                List.of(
-                        new Step(setup, "", /* retry= */ false),
-                        new Step(queryAndOutput[0], queryAndOutput[1], /* retry= */ true),
-                        new Step("curl -s 127.0.0.1:80/health\n", "ok\n", /* retry= */ true),
-                        new Step("kill $(jobs -p); wait\n", "", /* retry= */ false)));
+        run(List.of(
+                new Step(setup, "", /* retry= */ false),
+                new Step(queryAndOutput[0], queryAndOutput[1], /* retry= */ true),
+                new Step("curl -s 127.0.0.1:80/health\n", "ok\n", /* retry= */ true),
+                new Step("kill $(jobs -p); wait\n", "", /* retry= */ false)));
     }
 
     /** Returns the README's first code block in this language. */
@@ -93,11 +87,12 @@ final class TutorialsIT {
                     if (!step.retry()) {
                         verify(shell, step);
                     } else {
-                        await().pollInterval(Duration.ofMillis(300))
-                                .untilAsserted(() -> verify(shell, step));
+                        await().pollInterval(Duration.ofMillis(300)).untilAsserted(() -> verify(shell, step));
                     }
                 }
-                assertThat(shell.descendants()).as("processes left after the cleanup").isEmpty();
+                assertThat(shell.descendants())
+                        .as("processes left after the cleanup")
+                        .isEmpty();
             } finally {
                 shell.descendants().forEach(ProcessHandle::destroyForcibly);
                 shell.destroyForcibly().waitFor();
@@ -118,8 +113,7 @@ final class TutorialsIT {
         shell.getOutputStream().write((commands + "echo " + END_OF_STEP).getBytes(UTF_8));
         shell.getOutputStream().flush();
         return await().until(
-                        () -> Files.readString(transcript()).substring(start),
-                        output -> output.contains(END_OF_STEP))
+                        () -> Files.readString(transcript()).substring(start), output -> output.contains(END_OF_STEP))
                 .replace(END_OF_STEP, "")
                 .replaceAll("(?m)^bash: line \\d+: +\\d+ (Killed|Terminated).*\n", "");
     }

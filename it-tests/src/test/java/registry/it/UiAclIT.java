@@ -18,18 +18,17 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Tests the web UI in Chromium against an agent with default-deny ACLs. The tests cover signing in,
- * lists that are filtered by ACLs, the forms for tokens, policies and roles, and accessibility.
+ * Tests the web UI in Chromium against an agent with default-deny ACLs. The tests cover signing in, lists that are
+ * filtered by ACLs, the forms for tokens, policies and roles, and accessibility.
  */
 final class UiAclIT {
     private static final String MANAGEMENT_TOKEN = "root";
 
     /**
-     * The JSON fields that grant permissions and are valid in both a token and a role: policies,
-     * service identities, node identities and templated policies.
+     * The JSON fields that grant permissions and are valid in both a token and a role: policies, service identities,
+     * node identities and templated policies.
      */
-    private static final String ALL_GRANTS =
-            """
+    private static final String ALL_GRANTS = """
             "Policies": [{"Name": "reader"}, {"Name": "builtin/global-read-only"}],
             "ServiceIdentities": [{"ServiceName": "web", "Datacenters": ["dc2", "dc1"]}],
             "NodeIdentities": [{"NodeName": "web1", "Datacenter": "dc2"}],
@@ -43,26 +42,17 @@ final class UiAclIT {
     @BeforeAll
     static void start(@TempDir Path profile) throws Exception {
         Browser.assumeInstalled();
-        agent =
-                AgentProcess.agent()
-                        .with(
-                                "ui_config",
-                                Map.of("enabled", true, "docs_url", "https://example.org/docs"))
-                        .denyByDefault("initial_management", MANAGEMENT_TOKEN)
-                        .start();
-        agent.putJson(
-                "/v1/agent/service/register",
-                "{\"Name\": \"payment\", \"Check\": {\"TTL\": \"1h\"}}");
+        agent = AgentProcess.agent()
+                .with("ui_config", Map.of("enabled", true, "docs_url", "https://example.org/docs"))
+                .denyByDefault("initial_management", MANAGEMENT_TOKEN)
+                .start();
+        agent.putJson("/v1/agent/service/register", "{\"Name\": \"payment\", \"Check\": {\"TTL\": \"1h\"}}");
         agent.putJson("/v1/session/create", "{}");
         agent.putJson("/v1/kv/config/limit", "100");
-        agent.putJson(
-                "/v1/acl/policy",
-                """
+        agent.putJson("/v1/acl/policy", """
                 {"Name": "reader", "Rules": "node_prefix \\"\\" { policy = \\"read\\" } service \\"consul\\" { policy = \\"read\\" }"}
                 """);
-        agent.putJson(
-                "/v1/acl/role",
-                "{\"Name\": \"ops\", \"Policies\": [{\"Name\": \"global-management\"}]}");
+        agent.putJson("/v1/acl/role", "{\"Name\": \"ops\", \"Policies\": [{\"Name\": \"global-management\"}]}");
         browser = new Browser(profile);
         browser.open("http://" + agent.http() + "/ui/");
         browser.awaitText("h1", "Sign in");
@@ -136,7 +126,8 @@ final class UiAclIT {
                 tab.open(ui + "#/services");
                 tab.awaitText(".name-cell", "payment");
             }
-            assertThat(second.value("JSON.stringify(localStorage) + document.cookie").asText())
+            assertThat(second.value("JSON.stringify(localStorage) + document.cookie")
+                            .asText())
                     .isEqualTo("{}");
             // This tab keeps its session storage, but runs no script during the sign-out.
             unloaded.open("http://" + agent.http() + "/v1/status/leader");
@@ -185,16 +176,13 @@ final class UiAclIT {
 
     @Test
     void listsPermissionsThatTokenInheritsFromRole() throws Exception {
-        agent.putJson(
-                "/v1/acl/token",
-                """
+        agent.putJson("/v1/acl/token", """
                 {"Description": "Ann", "Roles": [{"Name": "ops"}], "ServiceIdentities": [{"ServiceName": "web"}], "ExpirationTTL": "8h30m"}
                 """);
         open(MANAGEMENT_TOKEN, "#/acls/tokens?q=Ann");
 
         browser.awaitTexts(
-                "[aria-label=Tokens] .wide-cell",
-                "Full access Role ops (global-management) Service identity web");
+                "[aria-label=Tokens] .wide-cell", "Full access Role ops (global-management) Service identity web");
         assertThat(browser.texts("[data-label=Expires]").getFirst()).endsWith("In 8 h");
     }
 
@@ -217,8 +205,7 @@ final class UiAclIT {
                 .contains("\"Rules\":\"# second\"", "\"Datacenters\":[\"dc1\",\"dc2\"]");
 
         delete("policy");
-        assertThat(agent.getJson("/v1/acl/policies").findValuesAsText("Name"))
-                .doesNotContain("created");
+        assertThat(agent.getJson("/v1/acl/policies").findValuesAsText("Name")).doesNotContain("created");
     }
 
     @Test
@@ -241,8 +228,7 @@ final class UiAclIT {
         assertThat(role.path("NodeIdentities")).isEmpty();
 
         delete("role");
-        assertThat(agent.getJson("/v1/acl/roles").findValuesAsText("Name"))
-                .doesNotContain("deployer");
+        assertThat(agent.getJson("/v1/acl/roles").findValuesAsText("Name")).doesNotContain("deployer");
     }
 
     @Test
@@ -257,8 +243,7 @@ final class UiAclIT {
         browser.fill("[name=datacenters]", "dc1");
         browser.click("button", "Create token");
         // Disable the timer that removes "Copied" after two seconds, until the next page load.
-        browser.value(
-                """
+        browser.value("""
                 const realSetTimeout = setTimeout;
                 window.setTimeout = (task, delay) => delay > 1000 ? 0 : realSetTimeout(task, delay);
                 """);
@@ -268,14 +253,10 @@ final class UiAclIT {
         JsonNode token = agent.getJson("/v1/acl/token/" + accessorId);
 
         assertThat(token.toString())
-                .contains(
-                        "\"Local\":true",
-                        "\"Name\":\"ops\"",
-                        "{\"ServiceName\":\"web\",\"Datacenters\":[\"dc1\"]}");
-        assertThat(
-                        Duration.between(
-                                Instant.parse(token.path("CreateTime").asText()),
-                                Instant.parse(token.path("ExpirationTime").asText())))
+                .contains("\"Local\":true", "\"Name\":\"ops\"", "{\"ServiceName\":\"web\",\"Datacenters\":[\"dc1\"]}");
+        assertThat(Duration.between(
+                        Instant.parse(token.path("CreateTime").asText()),
+                        Instant.parse(token.path("ExpirationTime").asText())))
                 .hasHours(2);
         browser.click(".identity a", "");
         browser.fill("[name=token]", "");
@@ -293,18 +274,13 @@ final class UiAclIT {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     policy | policies | ID         | "Name": "full", "Rules": "# a\\r\\n# b\\r\\n", "Datacenters": ["dc2", "dc1"]
                     role   | roles    | ID         | "Name": "full", GRANTS
                     token  | tokens   | AccessorID | "Local": true, "ExpirationTTL": "1h", "Roles": [{"Name": "ops"}], GRANTS
                     """)
-    void savesOnlyEditedFields(String kind, String plural, String idField, String fields)
-            throws Exception {
-        String body =
-                "{\"Description\": \"before\", %s}".formatted(fields.replace("GRANTS", ALL_GRANTS));
+    void savesOnlyEditedFields(String kind, String plural, String idField, String fields) throws Exception {
+        String body = "{\"Description\": \"before\", %s}".formatted(fields.replace("GRANTS", ALL_GRANTS));
         String id = agent.putJson("/v1/acl/" + kind, body).path(idField).asText();
         String path = "/v1/acl/" + kind + "/" + id;
         JsonNode original = agent.getJson(path);
@@ -316,11 +292,9 @@ final class UiAclIT {
         browser.fill("[name=description]", "after");
         save("Saved");
         JsonNode saved = agent.getJson(path);
-        assertThat(
-                        saved.propertyStream()
-                                .filter(field ->
-                                        !field.getValue().equals(original.get(field.getKey())))
-                                .map(Map.Entry::getKey))
+        assertThat(saved.propertyStream()
+                        .filter(field -> !field.getValue().equals(original.get(field.getKey())))
+                        .map(Map.Entry::getKey))
                 .containsExactlyInAnyOrder("Description", "Hash", "ModifyIndex");
         assertThat(saved.size()).isEqualTo(original.size());
     }
@@ -328,18 +302,16 @@ final class UiAclIT {
     @Test
     void reportsConflictAndKeepsOtherFieldsWhenPolicyChangesDuringEdit() throws Exception {
         String policy = "{\"Name\": \"shared\", \"Description\": \"%s\", \"Rules\": \"%s\"}";
-        String id =
-                agent.putJson("/v1/acl/policy", policy.formatted("original", "# original"))
-                        .path("ID")
-                        .asText();
+        String id = agent.putJson("/v1/acl/policy", policy.formatted("original", "# original"))
+                .path("ID")
+                .asText();
         open(MANAGEMENT_TOKEN, "#/acls/policies/" + id);
         browser.fill("[name=rules]", "# mine");
 
         agent.putJson("/v1/acl/policy/" + id, policy.formatted("theirs", "# theirs"));
         browser.click("button", "Save");
         browser.awaitText("[role=alert]", "Rules: # theirs");
-        assertThat(agent.getJson("/v1/acl/policy/" + id).path("Rules").asText())
-                .isEqualTo("# theirs");
+        assertThat(agent.getJson("/v1/acl/policy/" + id).path("Rules").asText()).isEqualTo("# theirs");
         save("Saved");
 
         assertThat(agent.getJson("/v1/acl/policy/" + id).toString())
@@ -347,8 +319,8 @@ final class UiAclIT {
     }
 
     /**
-     * Checks each listed page for accessibility violations. Views that need a running HAProxy are
-     * checked in {@code UiTrafficIT}.
+     * Checks each listed page for accessibility violations. Views that need a running HAProxy are checked in
+     * {@code UiTrafficIT}.
      */
     @Tag("soak")
     @ParameterizedTest
@@ -383,18 +355,16 @@ final class UiAclIT {
     }
 
     /**
-     * Reloads the UI at the given URL fragment. The user is signed in with the token {@code
-     * secret}, or is signed out if {@code secret} is empty.
+     * Reloads the UI at the given URL fragment. The user is signed in with the token {@code secret}, or is signed out
+     * if {@code secret} is empty.
      */
     private static void open(String secret, String fragment) {
-        browser.value(
-                """
+        browser.value("""
                 localStorage.clear();
                 sessionStorage.clear();
                 window.name = ''; // An empty pad leaves the stored token unencrypted.
                 sessionStorage.setItem('token /', new TextEncoder().encode('secret:%s').join());
-                """
-                        .formatted(secret));
+                """.formatted(secret));
         String query = "?load=" + ++pageLoads;
         browser.open("http://" + agent.http() + "/ui/" + query + fragment);
         browser.awaitTrue("location.search === '%s'".formatted(query));

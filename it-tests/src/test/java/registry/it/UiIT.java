@@ -45,11 +45,10 @@ final class UiIT {
         Browser.assumeInstalled();
         int[] ports = Ports.free(5);
         dnsPort = ports[1];
-        agent =
-                AgentProcess.agent()
-                        .ports(ports)
-                        .with("ui_config", Map.of("enabled", true))
-                        .start();
+        agent = AgentProcess.agent()
+                .ports(ports)
+                .with("ui_config", Map.of("enabled", true))
+                .start();
         agent.put("/v1/agent/service/register", "{\"Name\": \"steady\"}");
         browser = new Browser(profile);
     }
@@ -74,23 +73,18 @@ final class UiIT {
         var loopback = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
         HttpServer backend = HttpServer.create(loopback, 0);
         var isFull = new AtomicBoolean();
-        backend.createContext(
-                "/",
-                exchange -> {
-                    boolean fails = isFull.get();
-                    byte[] text = (fails ? "disk is full" : "fine").getBytes(UTF_8);
-                    exchange.sendResponseHeaders(fails ? 503 : 200, text.length);
-                    exchange.getResponseBody().write(text);
-                    exchange.close();
-                });
+        backend.createContext("/", exchange -> {
+            boolean fails = isFull.get();
+            byte[] text = (fails ? "disk is full" : "fine").getBytes(UTF_8);
+            exchange.sendResponseHeaders(fails ? 503 : 200, text.length);
+            exchange.getResponseBody().write(text);
+            exchange.close();
+        });
         backend.start();
         String address = "http://127.0.0.1:" + backend.getAddress().getPort() + "/";
-        agent.put(
-                "/v1/agent/service/register",
-                """
+        agent.put("/v1/agent/service/register", """
                 {"Name": "shop", "ID": "shop-1", "Check": {"Name": "HTTP", "Status": "passing", "HTTP": "%s", "Interval": "1s"}}
-                """
-                        .formatted(address));
+                """.formatted(address));
         open("#/");
         browser.awaitText("h1", "Cluster is healthy");
         isFull.set(true);
@@ -115,9 +109,9 @@ final class UiIT {
     }
 
     /**
-     * The UI must show a conflict if another client changes the key that is being edited. The test
-     * key contains {@code ..} and an empty segment, because a browser would normalize such a key if
-     * the UI sent it as part of a URL path.
+     * The UI must show a conflict if another client changes the key that is being edited. The test key contains
+     * {@code ..} and an empty segment, because a browser would normalize such a key if the UI sent it as part of a URL
+     * path.
      */
     @Test
     void showsConflictWhenAnotherClientChangesEditedKey() throws Exception {
@@ -126,8 +120,7 @@ final class UiIT {
         browser.awaitText("h1", "Cluster is healthy");
         browser.press("g", "k");
         for (String part : List.of("config/", "../", "/", "limit")) {
-            browser.awaitTrue(
-                    "document.querySelector('.key')?.innerText.trim() === '" + part + "'");
+            browser.awaitTrue("document.querySelector('.key')?.innerText.trim() === '" + part + "'");
             browser.press("j", "Enter");
         }
         browser.awaitTrue("document.querySelector('textarea')?.value === '100'");
@@ -142,8 +135,7 @@ final class UiIT {
         browser.press("Enter");
         browser.awaitTrue("document.querySelector('button.primary').disabled");
         browser.awaitText(".copyable", "-flags=7");
-        assertThat(agent.get("/v1/kv/config?recurse").text())
-                .contains("\"Flags\":7", base64("1009ä"));
+        assertThat(agent.get("/v1/kv/config?recurse").text()).contains("\"Flags\":7", base64("1009ä"));
         browser.awaitText(".field-hint", "6 bytes");
         browser.click("button", "Delete key");
         browser.click("dialog button", "Delete key");
@@ -162,14 +154,13 @@ final class UiIT {
         browser.press("Enter");
         browser.awaitTrue("document.querySelector('button.primary').disabled");
 
-        assertThat(agent.get("/v1/kv/exact").text())
-                .contains("\"Flags\":" + flags, base64("a\r\nb\r\nc"));
+        assertThat(agent.get("/v1/kv/exact").text()).contains("\"Flags\":" + flags, base64("a\r\nb\r\nc"));
         send("DELETE", "/v1/kv/exact", "");
     }
 
     /**
-     * A long table must render only the rows near the viewport. Rendering every row would use about
-     * 100 MB in the browser.
+     * A long table must render only the rows near the viewport. Rendering every row would use about 100 MB in the
+     * browser.
      */
     @Test
     void rendersOnlyRowsNearViewport() throws Exception {
@@ -180,10 +171,9 @@ final class UiIT {
                         .toList());
         open("#/services/many");
         browser.awaitText(".name-cell", "many-000");
-        browser.awaitTrue(
-                "document.querySelector('table').scrollIntoView(false),"
-                        + " document.querySelectorAll('tbody').length === 6"
-                        + " && document.querySelectorAll('tbody tr').length < 500");
+        browser.awaitTrue("document.querySelector('table').scrollIntoView(false),"
+                + " document.querySelectorAll('tbody').length === 6"
+                + " && document.querySelectorAll('tbody tr').length < 500");
         browser.awaitText(".name-cell", "many-599");
         browser.awaitTrue("scrollTo(0, 0), document.querySelector('tbody tr') !== null");
         browser.awaitText(".name-cell", "many-000");
@@ -220,8 +210,7 @@ final class UiIT {
 
         open("#/");
         browser.awaitTexts(".problem h3", "Node doomed is unreachable");
-        assertThat(browser.texts(".effects li"))
-                .containsExactly("Critical cart", "Critical mailer");
+        assertThat(browser.texts(".effects li")).containsExactly("Critical cart", "Critical mailer");
         assertThat(browser.texts(".problem .copyable code"))
                 .containsExactly("journalctl -u registry -u consul", "registry force-leave doomed");
         deregister("doomed");
@@ -244,8 +233,7 @@ final class UiIT {
     void loadsClusterPageWithoutWaitingForPollInterval() {
         open("?frozen-timers#/nodes");
         browser.awaitText(".name-cell", "n1");
-        browser.value(
-                """
+        browser.value("""
                 const realSetTimeout = setTimeout;
                 window.setTimeout = (task, delay) => delay > 1000 ? 0 : realSetTimeout(task, delay);
                 """);
@@ -307,8 +295,7 @@ final class UiIT {
     @Test
     void dnsCommandQueriesTheLocalAgent() {
         open("#/services/steady");
-        browser.awaitText(
-                ".commands code", "dig @127.0.0.1 -p " + dnsPort + " steady.service.consul SRV");
+        browser.awaitText(".commands code", "dig @127.0.0.1 -p " + dnsPort + " steady.service.consul SRV");
     }
 
     /** A load balancer could send these requests to another agent than the one of the page. */
@@ -332,9 +319,7 @@ final class UiIT {
 
     @Test
     void onlyShowsCommandToRunCheck() throws Exception {
-        agent.put(
-                "/v1/agent/check/register",
-                "{\"Name\": \"port\", \"TCP\": \"127.0.0.1:1\", \"Interval\": \"1h\"}");
+        agent.put("/v1/agent/check/register", "{\"Name\": \"port\", \"TCP\": \"127.0.0.1:1\", \"Interval\": \"1h\"}");
         try {
             assertShowsCommand("#/nodes/n1", "run check", "/v1/agent/check/run/port");
         } finally {
@@ -355,32 +340,21 @@ final class UiIT {
         deregister("other");
     }
 
-    /**
-     * The UI must tolerate malformed reports, because any client with write access to the KV prefix
-     * can store one.
-     */
+    /** The UI must tolerate malformed reports, because any client with write access to the KV prefix can store one. */
     @Test
     void toleratesMalformedHaproxyReports() throws Exception {
         agent.put("/v1/kv/registry-haproxy/bad/text", "no json");
         agent.put("/v1/kv/registry-haproxy/bad/null", "null");
-        agent.put(
-                "/v1/kv/registry-haproxy/bad/types",
-                """
+        agent.put("/v1/kv/registry-haproxy/bad/types", """
                 {"node": {}, "reportedAt": "x", "services": [null, {"service": "steady", "failedPercent": "1", "differences": 7}], "expiringCertificates": [1]}
                 """);
-        String session =
-                send("PUT", "/v1/session/create", "")
-                        .body()
-                        .replaceAll("(?s).*\"ID\": *\"([^\"]+).*", "$1");
-        agent.put(
-                "/v1/kv/registry-haproxy/lb1/x?acquire=" + session,
-                """
+        String session = send("PUT", "/v1/session/create", "").body().replaceAll("(?s).*\"ID\": *\"([^\"]+).*", "$1");
+        agent.put("/v1/kv/registry-haproxy/lb1/x?acquire=" + session, """
                 {"node": "lb1", "inSync": true, "statsPage": "http://lb1/stats", "services": [{"service": "steady", "instances": 1, "up": 1}]}
                 """);
         open("#/haproxy");
         browser.awaitText("h2", "lb1");
-        browser.awaitTrue(
-                "document.querySelector('section a[href=\"http://lb1/stats\"]') !== null");
+        browser.awaitTrue("document.querySelector('section a[href=\"http://lb1/stats\"]') !== null");
         browser.awaitTrue("document.querySelectorAll('main section').length === 4");
         open("#/services/steady");
         browser.awaitText(".backend", "1 of 1 instance up");
@@ -391,18 +365,13 @@ final class UiIT {
     @Test
     void rendersNamesAndOutputsAsText() throws Exception {
         String markup = "<img src=x onerror=alert(1)><script>alert(2)</script>\u202e";
-        agent.put(
-                "/v1/agent/service/register",
-                """
+        agent.put("/v1/agent/service/register", """
                 {"Name": "MARKUP", "ID": "../../agent/leave", "Tags": ["MARKUP"], "Check": {"Name": "MARKUP", "TTL": "1h", "Status": "passing", "Notes": "MARKUP"}}
-                """
-                        .replace("MARKUP", markup));
+                """.replace("MARKUP", markup));
         agent.put(
                 "/v1/agent/check/update/service:..%2F..%2Fagent%2Fleave",
                 "{\"Status\": \"critical\", \"Output\": \"" + markup + "x".repeat(3000) + "\"}");
-        agent.put(
-                "/v1/txn",
-                """
+        agent.put("/v1/txn", """
                 [{"KV": {"Verb": "set", "Key": "../agent/leave", "Value": "eA=="}}]
                 """);
         open("#/");
@@ -415,14 +384,11 @@ final class UiIT {
         browser.awaitText("td .tag", "<script>");
         open("#/key/..%2Fagent%2Fleave");
         browser.awaitText("h1", "leave");
-        assertThat(
-                        browser.value("document.querySelectorAll('main img, main script').length")
-                                .asInt())
+        assertThat(browser.value("document.querySelectorAll('main img, main script').length")
+                        .asInt())
                 .isZero();
         agent.put("/v1/agent/service/deregister/..%2F..%2Fagent%2Fleave", "");
-        agent.put(
-                "/v1/txn",
-                """
+        agent.put("/v1/txn", """
                 [{"KV": {"Verb": "delete", "Key": "../agent/leave"}}]
                 """);
         assertThat(agent.get("/v1/status/leader").text()).isNotEqualTo("\"\"");
@@ -438,10 +404,9 @@ final class UiIT {
     }
 
     /**
-     * A page that uses DNS rebinding must not be able to read or write any data. In this attack,
-     * the attacker points the page's host name at the agent, and the page then sends requests to
-     * its own origin. The browser treats these requests as same-origin, so they have no
-     * cross-origin headers.
+     * A page that uses DNS rebinding must not be able to read or write any data. In this attack, the attacker points
+     * the page's host name at the agent, and the page then sends requests to its own origin. The browser treats these
+     * requests as same-origin, so they have no cross-origin headers.
      */
     @ParameterizedTest
     @ValueSource(strings = {Browser.REBOUND, Browser.REBOUND_PRIVATE})
@@ -451,29 +416,27 @@ final class UiIT {
     }
 
     /**
-     * Verifies that a made-up token does not bypass the DNS rebinding protection. Only a valid
-     * token may exempt a request from that protection. The test uses the default policy {@code
-     * warn}, under which the agent otherwise accepts any secret ID. The agent's default token is a
-     * management token, so a successful bypass would grant full access.
+     * Verifies that a made-up token does not bypass the DNS rebinding protection. Only a valid token may exempt a
+     * request from that protection. The test uses the default policy {@code warn}, under which the agent otherwise
+     * accepts any secret ID. The agent's default token is a management token, so a successful bypass would grant full
+     * access.
      */
     @Test
     void rebindingPageIsNotExemptedByInventedToken() throws Exception {
-        var acl =
-                Map.of(
-                        "enabled",
-                        true,
-                        "default_policy",
-                        "warn",
-                        "tokens",
-                        Map.of("initial_management", "root", "default", "root"));
+        var acl = Map.of(
+                "enabled",
+                true,
+                "default_policy",
+                "warn",
+                "tokens",
+                Map.of("initial_management", "root", "default", "root"));
         try (AgentProcess withAcls = AgentProcess.agent().with("acl", acl).start()) {
             assertRebindingFails(Browser.REBOUND, withAcls);
         }
     }
 
     private static void assertRebindingFails(String host, AgentProcess target) throws Exception {
-        String page =
-                """
+        String page = """
                 <script>
                 const headerSets = [
                   {},
@@ -497,16 +460,14 @@ final class UiIT {
     }
 
     /**
-     * Simulates DNS rebinding. Serves the attacker's page on the first connection, and forwards all
-     * later connections to the agent. To the browser, this looks as if the page's host name had
-     * been pointed at the agent.
+     * Simulates DNS rebinding. Serves the attacker's page on the first connection, and forwards all later connections
+     * to the agent. To the browser, this looks as if the page's host name had been pointed at the agent.
      */
     private static void serveThenForward(ServerSocket server, String page, int agentPort) {
         try {
             try (Socket first = server.accept()) {
                 first.getInputStream().read(new byte[8192]);
-                String headers =
-                        "HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nConnection: close\r\n\r\n";
+                String headers = "HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nConnection: close\r\n\r\n";
                 first.getOutputStream().write((headers + page).getBytes(UTF_8));
             }
             while (true) {
@@ -533,37 +494,31 @@ final class UiIT {
         return Stream.of(names).map("{\"Service\": \"%s\"}"::formatted).toList();
     }
 
-    /**
-     * Registers services on a node that has no agent, so that anti-entropy does not remove them.
-     */
+    /** Registers services on a node that has no agent, so that anti-entropy does not remove them. */
     private static void registerExternal(String node, List<String> services) throws Exception {
-        agent.put(
-                "/v1/catalog/register",
-                "{\"Node\": \"%s\", \"Address\": \"10.0.0.1\"}".formatted(node));
-        for (List<String> batch : services.stream().gather(Gatherers.windowFixed(60)).toList()) {
+        agent.put("/v1/catalog/register", "{\"Node\": \"%s\", \"Address\": \"10.0.0.1\"}".formatted(node));
+        for (List<String> batch :
+                services.stream().gather(Gatherers.windowFixed(60)).toList()) {
             agent.put(
                     "/v1/txn",
                     batch.stream()
-                            .map(service ->
-                                    "{\"Service\": {\"Verb\": \"set\", \"Node\": \"%s\", \"Service\": %s}}"
-                                            .formatted(node, service))
+                            .map(service -> "{\"Service\": {\"Verb\": \"set\", \"Node\": \"%s\", \"Service\": %s}}"
+                                    .formatted(node, service))
                             .collect(joining(",", "[", "]")));
         }
     }
 
     private static void setNodeStatus(String node, String status) throws Exception {
-        agent.put(
-                "/v1/catalog/register",
-                """
+        agent.put("/v1/catalog/register", """
                 {"Node": "%s", "Address": "10.0.0.1", "Check": {"CheckID": "serfHealth", "Name": "Serf", "Status": "%s"}}
-                """
-                        .formatted(node, status));
+                """.formatted(node, status));
     }
 
     /** Removes a node, and dismisses the resulting problem if the node had services. */
     private static void deregister(String node) throws Exception {
         agent.put("/v1/catalog/deregister", "{\"Node\": \"%s\"}".formatted(node));
-        assertThat(send("PUT", "/v1/health/dismiss/node:" + node, "").statusCode()).isIn(200, 404);
+        assertThat(send("PUT", "/v1/health/dismiss/node:" + node, "").statusCode())
+                .isIn(200, 404);
     }
 
     private static void open(String fragment) {
@@ -575,16 +530,13 @@ final class UiIT {
     }
 
     /**
-     * Writes a key with its flags set to 7. The method uses a transaction, so that the key does not
-     * have to be valid in a URL path.
+     * Writes a key with its flags set to 7. The method uses a transaction, so that the key does not have to be valid in
+     * a URL path.
      */
     private static void putKey(String key, String value) throws Exception {
-        agent.put(
-                "/v1/txn",
-                """
+        agent.put("/v1/txn", """
                 [{"KV": {"Verb": "set", "Key": "%s", "Value": "%s", "Flags": 7}}]
-                """
-                        .formatted(key, base64(value)));
+                """.formatted(key, base64(value)));
     }
 
     private static HttpResponse<String> send(String method, String path, String body)

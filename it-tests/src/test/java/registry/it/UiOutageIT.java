@@ -15,22 +15,25 @@ import registry.test.TestCluster;
 
 /** Tests that the pages of the web UI agree with each other while servers fail. */
 final class UiOutageIT {
-    private static final String CONFIG =
-            """
+    private static final String CONFIG = """
             ui_config { enabled = true }
             acl { enabled = true, default_policy = "deny" }
             snapshot_agent { command = "true" }
             """;
 
-    @TempDir private Path dir;
-    @TempDir private Path profile;
+    @TempDir
+    private Path dir;
+
+    @TempDir
+    private Path profile;
 
     @Tag("soak")
     @Test
     void pagesAgreeWhileServersFailOneByOne() throws Exception {
         Browser.assumeInstalled();
         Path config = Files.writeString(dir.resolve("agent.hcl"), CONFIG);
-        try (TestCluster cluster = TestCluster.of(3, "-clients=0", "-config=" + config).start();
+        try (TestCluster cluster =
+                        TestCluster.of(3, "-clients=0", "-config=" + config).start();
                 var browser = new Browser(profile)) {
             Agent survivor = cluster.agent("s1");
             survivor.registerService("web", 80);
@@ -73,11 +76,10 @@ final class UiOutageIT {
     @Test
     void timelineShowsCrashOfAllServersAsUnknown() throws Exception {
         Browser.assumeInstalled();
-        try (AgentProcess agent =
-                        AgentProcess.agent()
-                                .with("ui_config", Map.of("enabled", true))
-                                .with("service", Map.of("name", "web"))
-                                .start();
+        try (AgentProcess agent = AgentProcess.agent()
+                        .with("ui_config", Map.of("enabled", true))
+                        .with("service", Map.of("name", "web"))
+                        .start();
                 var browser = new Browser(profile)) {
             browser.open("http://" + agent.http() + "/ui/#/services/web");
             browser.awaitText("h1 .status", "Passing");
@@ -104,7 +106,8 @@ final class UiOutageIT {
     void overviewDistinguishesUnreachableAgentFromMissingLeader() throws Exception {
         Browser.assumeInstalled();
         Path config = Files.writeString(dir.resolve("agent.hcl"), "ui_config { enabled = true }");
-        try (TestCluster cluster = TestCluster.of(1, "-clients=1", "-config=" + config).start();
+        try (TestCluster cluster =
+                        TestCluster.of(1, "-clients=1", "-config=" + config).start();
                 var browser = new Browser(profile)) {
             String failureTolerance = ".total:last-child";
             Agent client = cluster.agent("c1");

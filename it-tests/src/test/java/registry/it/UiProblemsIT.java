@@ -29,8 +29,8 @@ import registry.api.HealthSummary.Totals;
 import registry.api.json.Json;
 
 /**
- * Tests how the web UI displays the health summary. One agent cannot have every kind of problem, so
- * some tests replace the summary's response in the browser.
+ * Tests how the web UI displays the health summary. One agent cannot have every kind of problem, so some tests replace
+ * the summary's response in the browser.
  */
 final class UiProblemsIT {
     /** The name of the agent's node. The tests also give it to a service and an HAProxy. */
@@ -74,12 +74,11 @@ final class UiProblemsIT {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void displaysEveryKindOfProblem(boolean hasOptionalFields) throws Exception {
-        List<Problem> problems =
-                Stream.of(Kind.values()).map(kind -> problem(kind, hasOptionalFields)).toList();
+        List<Problem> problems = Stream.of(Kind.values())
+                .map(kind -> problem(kind, hasOptionalFields))
+                .toList();
         String session = agent.putJson("/v1/session/create", "{}").path("ID").asText();
-        agent.putJson(
-                "/v1/kv/registry-haproxy/n1/" + session + "?acquire=" + session,
-                "{\"inSync\": true}");
+        agent.putJson("/v1/kv/registry-haproxy/n1/" + session + "?acquire=" + session, "{\"inSync\": true}");
         replaceSummary(summary(true, problems));
 
         assertCards("#/", problems);
@@ -91,17 +90,14 @@ final class UiProblemsIT {
         for (Problem problem : withSubject(problems, Subject.NODE)) {
             browser.awaitText("[aria-label=Nodes]", problem.title());
         }
-        agent.putJson(
-                "/v1/txn",
-                "[{\"KV\": {\"Verb\": \"delete-tree\", \"Key\": \"registry-haproxy/\"}}]");
+        agent.putJson("/v1/txn", "[{\"KV\": {\"Verb\": \"delete-tree\", \"Key\": \"registry-haproxy/\"}}]");
     }
 
     @Test
     void claimsThatNoLoadBalancerReportsOnlyAfterLoadingTheReports() {
         browser.click("header a", "Sessions");
         browser.awaitText("h1", "Sessions");
-        browser.value(
-                """
+        browser.value("""
                 (otherFetch => {
                     const released = new Promise(resolve => window.release = resolve);
                     window.fetch = (url, options) => url.pathname.startsWith('/v1/kv/')
@@ -155,8 +151,7 @@ final class UiProblemsIT {
 
     @Test
     void showsLostQuorumAndGrayStatesWhileOtherRequestsHang() {
-        browser.value(
-                """
+        browser.value("""
                 window.fetch = () => (window.isHanging = true, new Promise(() => {}));
                 """);
         browser.awaitTrue("window.isHanging");
@@ -190,8 +185,7 @@ final class UiProblemsIT {
 
     @Test
     void namesChangedCheckAndKeepsItsOutageRedWithoutLeader() throws Exception {
-        String registration =
-                """
+        String registration = """
                 {"Node": "far", "Address": "10.0.0.2", "Service": {"Service": "queue"},
                  "Check": {"Name": "Backlog", "ServiceID": "queue", "Status": "%s"}}
                 """;
@@ -216,9 +210,7 @@ final class UiProblemsIT {
 
     @Test
     void showsDisappearedServiceAsDownUntilDismissed() throws Exception {
-        agent.putJson(
-                "/v1/catalog/register",
-                """
+        agent.putJson("/v1/catalog/register", """
                 {"Node": "gone", "Address": "10.0.0.1", "Service": {"Service": "mailer"},
                  "Check": {"CheckID": "serfHealth", "Name": "Serf", "Status": "passing"}}
                 """);
@@ -244,19 +236,13 @@ final class UiProblemsIT {
     /** Opens a page, and asserts that it shows all fields of exactly the given problems. */
     private static void assertCards(String fragment, List<Problem> problems) {
         browser.value("location.hash = '%s'".formatted(fragment));
-        browser.awaitTexts(
-                ".problem h3", problems.stream().map(Problem::title).toArray(String[]::new));
+        browser.awaitTexts(".problem h3", problems.stream().map(Problem::title).toArray(String[]::new));
         assertThat(browser.texts(".render-error")).isEmpty();
-        assertThat(browser.texts(".problem"))
-                .zipSatisfy(
-                        problems,
-                        (card, problem) -> {
-                            assertThat(card).contains(problem.detail());
-                            assertThat(card.contains("Dismiss")).isEqualTo(problem.dismissible());
-                            problem.advice()
-                                    .forEach(step ->
-                                            assertThat(card).contains(step.text(), step.command()));
-                        });
+        assertThat(browser.texts(".problem")).zipSatisfy(problems, (card, problem) -> {
+            assertThat(card).contains(problem.detail());
+            assertThat(card.contains("Dismiss")).isEqualTo(problem.dismissible());
+            problem.advice().forEach(step -> assertThat(card).contains(step.text(), step.command()));
+        });
     }
 
     private static Problem problem(Kind kind, boolean hasOptionalFields) {
@@ -280,33 +266,18 @@ final class UiProblemsIT {
 
     private static ObjectNode summary(boolean hasLeader, List<Problem> problems) {
         var totals = new Totals(1, 0, 1, 1, 1, 0, 1);
-        var states =
-                List.of(
-                        new ServiceState(
-                                NAME, State.DOWN, "down", "", null, 0, 1, List.of(), List.of()));
-        var summary =
-                new HealthSummary(
-                        State.DOWN,
-                        "Down",
-                        hasLeader,
-                        true,
-                        1,
-                        totals,
-                        problems,
-                        states,
-                        List.of());
+        var states = List.of(new ServiceState(NAME, State.DOWN, "down", "", null, 0, 1, List.of(), List.of()));
+        var summary = new HealthSummary(State.DOWN, "Down", hasLeader, true, 1, totals, problems, states, List.of());
         return (ObjectNode) Json.tree(Json.write(summary));
     }
 
     /** Makes the page receive this summary until it is reloaded. */
     private static void replaceSummary(JsonNode summary) {
-        browser.value(
-                """
+        browser.value("""
                 (otherFetch => window.fetch = (url, options) => url.pathname === '/v1/health/summary'
                     ? Promise.resolve(Response.json(%s))
                     : otherFetch(url, options))(fetch)
-                """
-                        .formatted(summary));
+                """.formatted(summary));
     }
 
     private static String color(String selector) {

@@ -34,11 +34,10 @@ import org.junit.jupiter.api.Test;
 import registry.common.util.ByteArrays;
 
 /**
- * Verifies that agents stay responsive while unauthenticated clients attack their HTTP, DNS, gossip
- * and RPC ports. The test measures the latency of legitimate requests to the attacked agents and to
- * a baseline agent that is not attacked. The attack must add less than one second to the 99th
- * percentile latency, and less than three seconds to the maximum latency. The resident memory of
- * each attacked agent must grow by less than 32 MiB.
+ * Verifies that agents stay responsive while unauthenticated clients attack their HTTP, DNS, gossip and RPC ports. The
+ * test measures the latency of legitimate requests to the attacked agents and to a baseline agent that is not attacked.
+ * The attack must add less than one second to the 99th percentile latency, and less than three seconds to the maximum
+ * latency. The resident memory of each attacked agent must grow by less than 32 MiB.
  */
 @Tag("soak")
 final class UnauthenticatedLoadIT {
@@ -48,10 +47,9 @@ final class UnauthenticatedLoadIT {
     private static final long LONG_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /**
-     * The minimum interval between new attack connections. The attackers share the CPUs with the
-     * agents, so together they are limited to 500 connections per second. The interval grows by
-     * {@code NANOS_PER_BYTE} for each byte that an attacker sends right after connecting. This
-     * limits that traffic to 20 MB per second.
+     * The minimum interval between new attack connections. The attackers share the CPUs with the agents, so together
+     * they are limited to 500 connections per second. The interval grows by {@code NANOS_PER_BYTE} for each byte that
+     * an attacker sends right after connecting. This limits that traffic to 20 MB per second.
      */
     private static final long CONNECT_INTERVAL_NANOS = 2_000_000;
 
@@ -59,8 +57,8 @@ final class UnauthenticatedLoadIT {
     private static final int MIB = 1 << 20;
 
     /**
-     * The index of the HTTP port in the array that is passed to {@link AgentProcess.Builder#ports}.
-     * {@code DNS}, {@code GOSSIP} and {@code SERVER} are indexes into the same array.
+     * The index of the HTTP port in the array that is passed to {@link AgentProcess.Builder#ports}. {@code DNS},
+     * {@code GOSSIP} and {@code SERVER} are indexes into the same array.
      */
     private static final int HTTP = 0;
 
@@ -75,9 +73,8 @@ final class UnauthenticatedLoadIT {
     private static final int LABEL_OFFSET = 13;
 
     /**
-     * A set of malicious connections from one source address. Each connection sends some initial
-     * bytes and then one byte per second. When the agent closes a connection, the attacker opens it
-     * again.
+     * A set of malicious connections from one source address. Each connection sends some initial bytes and then one
+     * byte per second. When the agent closes a connection, the attacker opens it again.
      *
      * @param prefix a function that returns the initial bytes for a given connection number
      */
@@ -87,28 +84,22 @@ final class UnauthenticatedLoadIT {
         }
     }
 
-    private static final List<Attack> ATTACKS =
-            List.of(
-                    new Attack(HTTP, 300, new byte[0]),
-                    new Attack(HTTP, 100, http("GET /v1/kv/a", "X-A: ")),
-                    new Attack(HTTP, 30, padded(http("PUT /v1/kv/a", body(400_000)), 390_000)),
-                    new Attack(
-                            HTTP,
-                            30,
-                            padded(http("PUT /v1/agent/service/register", body(2 * MIB)), MIB)),
-                    new Attack(
-                            HTTP, 2, http("GET /v1/status/leader?" + "a&".repeat(50_000), end())),
-                    new Attack(HTTP, 2, http("GET /v1/kv/" + "/..".repeat(30_000), end())),
-                    new Attack(DNS, 200, padded(new byte[] {-1, -1}, 60_000)),
-                    new Attack(DNS, 4, chainOfNames()),
-                    new Attack(GOSSIP, 300, number -> greeting(number, MIB)),
-                    new Attack(
-                            GOSSIP, 40, number -> padded(greeting(1000 + number, MIB), 1_000_000)),
-                    new Attack(GOSSIP, 100, "bela".getBytes(ISO_8859_1)),
-                    new Attack(SERVER, 100, "RGST".getBytes(ISO_8859_1)),
-                    new Attack(SERVER, 100, frame(30 * MIB)),
-                    new Attack(SERVER, 60, padded(frame(4 * MIB - 100), 4 * MIB - 1_000)),
-                    new Attack(SERVER, 1, padded(frame(30 * MIB), 30 * MIB - 1)));
+    private static final List<Attack> ATTACKS = List.of(
+            new Attack(HTTP, 300, new byte[0]),
+            new Attack(HTTP, 100, http("GET /v1/kv/a", "X-A: ")),
+            new Attack(HTTP, 30, padded(http("PUT /v1/kv/a", body(400_000)), 390_000)),
+            new Attack(HTTP, 30, padded(http("PUT /v1/agent/service/register", body(2 * MIB)), MIB)),
+            new Attack(HTTP, 2, http("GET /v1/status/leader?" + "a&".repeat(50_000), end())),
+            new Attack(HTTP, 2, http("GET /v1/kv/" + "/..".repeat(30_000), end())),
+            new Attack(DNS, 200, padded(new byte[] {-1, -1}, 60_000)),
+            new Attack(DNS, 4, chainOfNames()),
+            new Attack(GOSSIP, 300, number -> greeting(number, MIB)),
+            new Attack(GOSSIP, 40, number -> padded(greeting(1000 + number, MIB), 1_000_000)),
+            new Attack(GOSSIP, 100, "bela".getBytes(ISO_8859_1)),
+            new Attack(SERVER, 100, "RGST".getBytes(ISO_8859_1)),
+            new Attack(SERVER, 100, frame(30 * MIB)),
+            new Attack(SERVER, 60, padded(frame(4 * MIB - 100), 4 * MIB - 1_000)),
+            new Attack(SERVER, 1, padded(frame(30 * MIB), 30 * MIB - 1)));
 
     private final Set<Socket> open = ConcurrentHashMap.newKeySet();
 
@@ -136,10 +127,7 @@ final class UnauthenticatedLoadIT {
         return Arrays.copyOf(prefix, prefix.length + paddingBytes);
     }
 
-    /**
-     * Returns a DNS message with thousands of names, each a compression pointer to the previous
-     * one.
-     */
+    /** Returns a DNS message with thousands of names, each a compression pointer to the previous one. */
     private static byte[] chainOfNames() {
         int names = 2_700;
         var message = ByteBuffer.allocate(2 + 19 + 6 * names);
@@ -153,8 +141,8 @@ final class UnauthenticatedLoadIT {
     }
 
     /**
-     * Returns a gossip handshake followed by a header that announces a message of {@code length}
-     * bytes. The member address in the handshake is derived from {@code number}.
+     * Returns a gossip handshake followed by a header that announces a message of {@code length} bytes. The member
+     * address in the handshake is derived from {@code number}.
      */
     private static byte[] greeting(int number, int length) {
         return ByteBuffer.allocate(19)
@@ -166,12 +154,11 @@ final class UnauthenticatedLoadIT {
     }
 
     /**
-     * Returns the RPC handshake of a client agent followed by a request header that announces a
-     * body of {@code length} bytes.
+     * Returns the RPC handshake of a client agent followed by a request header that announces a body of {@code length}
+     * bytes.
      */
     private static byte[] frame(int length) {
-        byte[] handshake =
-                ByteArrays.of(0x52475354, (byte) 1, (byte) 2, "", "stranger", "", (byte) 0);
+        byte[] handshake = ByteArrays.of(0x52475354, (byte) 1, (byte) 2, "", "stranger", "", (byte) 0);
         return ByteBuffer.allocate(handshake.length + 14)
                 .put(handshake)
                 .putInt(10 + length)
@@ -190,13 +177,12 @@ final class UnauthenticatedLoadIT {
         try (var silentRecursor = new DatagramSocket(0, InetAddress.getLoopbackAddress());
                 AgentProcess baseline = agent(baselinePorts, silentRecursor).start();
                 AgentProcess server = agent(ports, silentRecursor).start();
-                AgentProcess client =
-                        agent(clientPorts, silentRecursor)
-                                .with("node_name", "c1")
-                                .with("server", false)
-                                .without("bootstrap_expect")
-                                .with("retry_join", List.of("127.0.0.1:" + ports[GOSSIP]))
-                                .start()) {
+                AgentProcess client = agent(clientPorts, silentRecursor)
+                        .with("node_name", "c1")
+                        .with("server", false)
+                        .without("bootstrap_expect")
+                        .with("retry_join", List.of("127.0.0.1:" + ports[GOSSIP]))
+                        .start()) {
             var agents = Map.of(server, ports, client, clientPorts, baseline, baselinePorts);
             // Warm up first, so that compiled code and permanent buffers do not count as a leak.
             runAttacks(agents, baseline, Soak.LENGTH.dividedBy(10));
@@ -237,13 +223,11 @@ final class UnauthenticatedLoadIT {
     }
 
     /**
-     * Runs the attacks for the given duration. Meanwhile, measures the latency of legitimate
-     * requests.
+     * Runs the attacks for the given duration. Meanwhile, measures the latency of legitimate requests.
      *
      * @param baseline the agent that receives only legitimate requests
      */
-    private void runAttacks(Map<AgentProcess, int[]> agents, AgentProcess baseline, Duration time)
-            throws Exception {
+    private void runAttacks(Map<AgentProcess, int[]> agents, AgentProcess baseline, Duration time) throws Exception {
         stopped = false;
         long end = System.nanoTime() + time.toNanos();
         try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
@@ -260,13 +244,12 @@ final class UnauthenticatedLoadIT {
                 if (agent != baseline) {
                     threads.execute(() -> floodRecursiveQueries(ports[DNS]));
                 }
-                legitimateClients.add(
-                        threads.submit(() -> {
-                            while (System.nanoTime() - end < 0) {
-                                sendLegitimateRequests(agent, ports[DNS]);
-                            }
-                            return null;
-                        }));
+                legitimateClients.add(threads.submit(() -> {
+                    while (System.nanoTime() - end < 0) {
+                        sendLegitimateRequests(agent, ports[DNS]);
+                    }
+                    return null;
+                }));
             });
             try {
                 for (Future<?> one : legitimateClients) {
@@ -312,11 +295,8 @@ final class UnauthenticatedLoadIT {
     }
 
     private void awaitTurn(int bytes) {
-        long slotNanos =
-                nextConnectNanos.getAndUpdate(next ->
-                        Math.max(next, System.nanoTime())
-                                + CONNECT_INTERVAL_NANOS
-                                + bytes * NANOS_PER_BYTE);
+        long slotNanos = nextConnectNanos.getAndUpdate(
+                next -> Math.max(next, System.nanoTime()) + CONNECT_INTERVAL_NANOS + bytes * NANOS_PER_BYTE);
         while (!stopped && slotNanos - System.nanoTime() > 0) {
             LockSupport.parkNanos(Math.min(PAUSE_NANOS, slotNanos - System.nanoTime()));
         }
@@ -331,10 +311,7 @@ final class UnauthenticatedLoadIT {
         }
     }
 
-    /**
-     * Floods the agent with recursive DNS queries, half of them identical. The recursor never
-     * responds.
-     */
+    /** Floods the agent with recursive DNS queries, half of them identical. The recursor never responds. */
     private void floodRecursiveQueries(int port) {
         try (var socket = new DatagramSocket()) {
             byte[] question = RECURSIVE_QUERY.clone();
@@ -344,9 +321,7 @@ final class UnauthenticatedLoadIT {
                 } else {
                     System.arraycopy(RECURSIVE_QUERY, 0, question, 0, question.length);
                 }
-                socket.send(
-                        new DatagramPacket(
-                                question, question.length, InetAddress.getLoopbackAddress(), port));
+                socket.send(new DatagramPacket(question, question.length, InetAddress.getLoopbackAddress(), port));
                 if (n % 1_500 == 0) {
                     LockSupport.parkNanos(2 * LONG_PAUSE_NANOS);
                 } else if (n % 100 == 0) {
@@ -366,13 +341,9 @@ final class UnauthenticatedLoadIT {
         String service = "{\"Name\": \"good\"}";
         time(
                 name,
-                () ->
-                        agent.client()
-                                .put(
-                                        "/v1/agent/service/register",
-                                        service.getBytes(ISO_8859_1),
-                                        TIMEOUT)
-                                .status());
+                () -> agent.client()
+                        .put("/v1/agent/service/register", service.getBytes(ISO_8859_1), TIMEOUT)
+                        .status());
         time(name, () -> Dns.addresses(dns, "good.service.consul"));
         LockSupport.parkNanos(PAUSE_NANOS);
     }

@@ -27,16 +27,17 @@ import registry.common.os.ProcessTrees;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Tests commands that hang and cannot be killed. They switch to another user, and their parent
- * lacks {@code CAP_KILL}, so the kernel rejects its signals as it does after {@code sudo}.
+ * Tests commands that hang and cannot be killed. They switch to another user, and their parent lacks {@code CAP_KILL},
+ * so the kernel rejects its signals as it does after {@code sudo}.
  */
 @Execution(CONCURRENT)
 final class UnkillableCommandsIT {
-    private static final List<String> WITHOUT_CAP_KILL =
-            List.of("setpriv", "--bounding-set=-kill", "--inh-caps=-kill");
+    private static final List<String> WITHOUT_CAP_KILL = List.of("setpriv", "--bounding-set=-kill", "--inh-caps=-kill");
     private static final String BLOCKED = "could not be killed";
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private final List<HungCommand> commands = new ArrayList<>();
     private final List<ProcessHandle> processes = new ArrayList<>();
 
@@ -47,9 +48,7 @@ final class UnkillableCommandsIT {
 
         HungCommand() throws IOException {
             Files.createFile(pids);
-            writeScript(
-                    script,
-                    """
+            writeScript(script, """
                     [ -e $0.released ] && echo 127.0.0.1:1 && exit
                     exec setpriv --reuid=65534 sh -c 'echo $$ >&3; exec sleep 600' 3>>$0.pids
                     """);
@@ -95,13 +94,12 @@ final class UnkillableCommandsIT {
 
     @Test
     void checkFailsWithoutStartingUntilSurvivorExits() throws Exception {
-        List<String> scripts =
-                List.of(
-                        "exec COMMAND",
-                        "COMMAND; true",
-                        "setsid COMMAND >/dev/null 2>&1; true",
-                        "(COMMAND &) | cat",
-                        "(timeout 600 COMMAND &) | cat");
+        List<String> scripts = List.of(
+                "exec COMMAND",
+                "COMMAND; true",
+                "setsid COMMAND >/dev/null 2>&1; true",
+                "(COMMAND &) | cat",
+                "(timeout 600 COMMAND &) | cat");
         try (AgentProcess agent = agent().start()) {
             var daemon = new HungCommand();
             register(agent, "daemon", daemon.script + " & sleep 0.2", "10m", 0);
@@ -160,7 +158,9 @@ final class UnkillableCommandsIT {
             register(agent, "short", script, "1s", 3);
             awaitStatus(agent, "short", "critical");
             for (String id : List.of("file", "untouched")) {
-                assertThat(check(agent, id).path("Status").asText()).as(output(agent, id)).isEqualTo("passing");
+                assertThat(check(agent, id).path("Status").asText())
+                        .as(output(agent, id))
+                        .isEqualTo("passing");
             }
 
             register(agent, "during-reloads", script, "1s", 3);
@@ -188,20 +188,18 @@ final class UnkillableCommandsIT {
         var notification = new HungCommand();
         var cliNotification = new HungCommand();
         var handler = new HungCommand();
-        var snapshots =
-                Map.of("snapshot", Map.of("interval", "2s"), "command", upload.script.toString());
-        var watches =
-                List.of(
-                        Map.of("type", "health", "handler", notification.script.toString()),
-                        Map.of("type", "nodes", "handler", handler.script.toString()));
-        try (AgentProcess server =
-                        agent().with("snapshot_agent", snapshots).with("watches", watches).start();
-                AgentProcess client =
-                        agent().with("server", false)
-                                .without("bootstrap_expect")
-                                .with("retry_join", List.of("exec=" + lookup.script))
-                                .with("retry_interval", "1s")
-                                .prepare()) {
+        var snapshots = Map.of("snapshot", Map.of("interval", "2s"), "command", upload.script.toString());
+        var watches = List.of(
+                Map.of("type", "health", "handler", notification.script.toString()),
+                Map.of("type", "nodes", "handler", handler.script.toString()));
+        try (AgentProcess server = agent().with("snapshot_agent", snapshots)
+                        .with("watches", watches)
+                        .start();
+                AgentProcess client = agent().with("server", false)
+                        .without("bootstrap_expect")
+                        .with("retry_join", List.of("exec=" + lookup.script))
+                        .with("retry_interval", "1s")
+                        .prepare()) {
             client.spawn();
             start(
                     Launcher.registry(),
@@ -233,15 +231,13 @@ final class UnkillableCommandsIT {
     private Path startController(AgentProcess agent, HungCommand validation) throws IOException {
         Path binary = directory.resolve("haproxy");
         writeScript(binary, "[ \"$2\" != -c ] || " + validation.script + "\nexec haproxy \"$@\"\n");
-        String config =
-                """
+        String config = """
                 agents: ["http://%s"]
                 data_dir: data
                 haproxy: {binary: %s, config: haproxy.cfg, socket: admin.sock}
                 services:
                   web: {bind: "127.0.0.1:%d"}
-                """
-                        .formatted(agent.http(), binary, Ports.free(1)[0]);
+                """.formatted(agent.http(), binary, Ports.free(1)[0]);
         Path file = Files.writeString(directory.resolve("haproxy.yaml"), config);
         return start(Launcher.registryHaproxy(), "run", "-exec", "-config=" + file);
     }
@@ -266,28 +262,20 @@ final class UnkillableCommandsIT {
     }
 
     private static AgentProcess.Builder agent() {
-        return AgentProcess.agent()
-                .commandPrefix(WITHOUT_CAP_KILL)
-                .with("enable_script_checks", true);
+        return AgentProcess.agent().commandPrefix(WITHOUT_CAP_KILL).with("enable_script_checks", true);
     }
 
     private static void register(
-            AgentProcess agent,
-            String id,
-            String script,
-            String timeout,
-            int failuresBeforeCritical)
-            throws Exception {
-        var check =
-                Json.mapper()
-                        .createObjectNode()
-                        .put("Name", id)
-                        .putPOJO("Args", List.of("sh", "-c", script))
-                        .put("Status", "passing")
-                        .put("Interval", "1s")
-                        .put("Timeout", timeout)
-                        .put("FailuresBeforeWarning", Math.min(1, failuresBeforeCritical))
-                        .put("FailuresBeforeCritical", failuresBeforeCritical);
+            AgentProcess agent, String id, String script, String timeout, int failuresBeforeCritical) throws Exception {
+        var check = Json.mapper()
+                .createObjectNode()
+                .put("Name", id)
+                .putPOJO("Args", List.of("sh", "-c", script))
+                .put("Status", "passing")
+                .put("Interval", "1s")
+                .put("Timeout", timeout)
+                .put("FailuresBeforeWarning", Math.min(1, failuresBeforeCritical))
+                .put("FailuresBeforeCritical", failuresBeforeCritical);
         agent.put("/v1/agent/check/register", Json.write(check));
     }
 

@@ -22,8 +22,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Tests {@code registry watch}. Without a handler, the command prints the current result and exits.
- * With a handler, it runs the handler for the initial result and again after each change.
+ * Tests {@code registry watch}. Without a handler, the command prints the current result and exits. With a handler, it
+ * runs the handler for the initial result and again after each change.
  */
 @ExtendWith(SharedAgentExtension.class)
 final class WatchIT {
@@ -32,7 +32,8 @@ final class WatchIT {
     private final AgentProcess agent;
     private final List<Process> running = new ArrayList<>();
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     WatchIT(AgentProcess agent) {
         this.agent = agent;
@@ -59,7 +60,10 @@ final class WatchIT {
         assertThat(result.exit()).as(result.all()).isZero();
         assertThat(JSON.readTree(result.out()).isEmpty()).isFalse();
         assertThat(result.out()).contains(expected);
-        assertThat(result.out()).as("indented by four spaces").contains("\n    ").endsWith("\n");
+        assertThat(result.out())
+                .as("indented by four spaces")
+                .contains("\n    ")
+                .endsWith("\n");
     }
 
     @Test
@@ -81,7 +85,9 @@ final class WatchIT {
         assertThat(watch.isAlive()).isTrue();
 
         watch.destroy();
-        assertThat(Launcher.awaitExit(watch, WAIT_TIMEOUT)).as("status after SIGTERM").isZero();
+        assertThat(Launcher.awaitExit(watch, WAIT_TIMEOUT))
+                .as("status after SIGTERM")
+                .isZero();
     }
 
     @Test
@@ -102,14 +108,16 @@ final class WatchIT {
 
     /** Fires an event, and returns its ID once the agent lists it. */
     private String fireEvent() throws Exception {
-        String id = JSON.readTree(agent.put("/v1/event/fire/watched", "")).get("ID").asText();
+        String id =
+                JSON.readTree(agent.put("/v1/event/fire/watched", "")).get("ID").asText();
         await().until(() -> agent.get("/v1/event/list").text().contains(id));
         return id;
     }
 
     @Test
     void exitsWhenHandlerFails() throws Exception {
-        Process watch = watch("-type=keyprefix", "-prefix=watched/", script("exit 9").toString());
+        Process watch =
+                watch("-type=keyprefix", "-prefix=watched/", script("exit 9").toString());
         assertThat(watch.waitFor(WAIT_TIMEOUT.toSeconds(), SECONDS)).isTrue();
         assertThat(watch.exitValue()).isEqualTo(1);
         assertThat(log()).contains("Error executing handler: exit status 9");
@@ -118,12 +126,11 @@ final class WatchIT {
     @Test
     void continuesAfterHandlerFailureWithKeepRunning() throws Exception {
         Path seen = directory.resolve("seen");
-        Process watch =
-                watch(
-                        "-keep-running",
-                        "-type=keyprefix",
-                        "-prefix=watched/",
-                        script("echo x >>" + seen + "; exit 9").toString());
+        Process watch = watch(
+                "-keep-running",
+                "-type=keyprefix",
+                "-prefix=watched/",
+                script("echo x >>" + seen + "; exit 9").toString());
         await().untilAsserted(() -> assertThat(lines(seen)).hasSize(1));
         agent.put("/v1/kv/watched/key", "one");
         await().untilAsserted(() -> assertThat(lines(seen)).hasSize(2));
@@ -134,35 +141,26 @@ final class WatchIT {
     void configuredHandlerRunsOnHostWithoutBinCat() throws Exception {
         String hideCat = "cp /bin/cat $0 && mount --bind /dev/null /bin/cat && exec \"$@\"";
         List<String> prefix = List.of("unshare", "-rm", "sh", "-c", hideCat, directory.toString());
-        assumeTrue(
-                Launcher.run(prefix, Map.of(), "").exit() == 0,
-                "mount namespaces are not available");
+        assumeTrue(Launcher.run(prefix, Map.of(), "").exit() == 0, "mount namespaces are not available");
         Path finished = directory.resolve("finished");
         // The output exceeds the capacity of a pipe.
         var watch = Map.of("type", "nodes", "handler", "seq 200000 && touch " + finished);
-        try (AgentProcess isolated =
-                AgentProcess.agent()
-                        .commandPrefix(prefix)
-                        .environment("PATH", directory + ":" + System.getenv("PATH"))
-                        .with("watches", List.of(watch))
-                        .start()) {
+        try (AgentProcess isolated = AgentProcess.agent()
+                .commandPrefix(prefix)
+                .environment("PATH", directory + ":" + System.getenv("PATH"))
+                .with("watches", List.of(watch))
+                .start()) {
             await().failFast(() -> isolated.log().contains("Failed to run watch handler"))
                     .until(() -> Files.exists(finished));
         }
     }
 
     private Process watch(String... arguments) throws IOException {
-        var command =
-                new ArrayList<>(
-                        List.of(
-                                Launcher.registry().toString(),
-                                "watch",
-                                "-http-addr=" + agent.http()));
+        var command = new ArrayList<>(List.of(Launcher.registry().toString(), "watch", "-http-addr=" + agent.http()));
         command.addAll(List.of(arguments));
-        var builder =
-                new ProcessBuilder(command)
-                        .redirectErrorStream(true)
-                        .redirectOutput(directory.resolve("log").toFile());
+        var builder = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve("log").toFile());
         Launcher.removeConsulVariables(builder);
         Process process = builder.start();
         running.add(process);

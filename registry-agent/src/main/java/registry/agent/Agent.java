@@ -60,8 +60,8 @@ import registry.server.Server;
 /**
  * The agent process that runs on a node. This class owns all of the agent's components.
  *
- * <p>The constructor creates the components in dependency order. {@link #start} starts them, and
- * {@link #close} closes them in reverse order. {@link #leaveCluster} performs a graceful leave.
+ * <p>The constructor creates the components in dependency order. {@link #start} starts them, and {@link #close} closes
+ * them in reverse order. {@link #leaveCluster} performs a graceful leave.
  */
 public final class Agent implements AgentControl, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Agent.class);
@@ -81,8 +81,7 @@ public final class Agent implements AgentControl, AutoCloseable {
     private final DnsServer dns;
 
     /**
-     * The address of this agent's HTTP API. Null if the API is disabled, in which case {@code
-     * watches} is also null.
+     * The address of this agent's HTTP API. Null if the API is disabled, in which case {@code watches} is also null.
      */
     private final @Nullable LocalApiAddress api;
 
@@ -93,14 +92,13 @@ public final class Agent implements AgentControl, AutoCloseable {
     /**
      * Runs an agent and blocks until it shuts down.
      *
-     * <p>Unlike Consul, the agent exits with 0 after a shutdown signal even if it does not leave
-     * the cluster. Consul exits with 1 in that case, which makes a stopped systemd unit or
-     * container appear to have failed. A second shutdown signal halts the process immediately with
-     * exit code 1.
+     * <p>Unlike Consul, the agent exits with 0 after a shutdown signal even if it does not leave the cluster. Consul
+     * exits with 1 in that case, which makes a stopped systemd unit or container appear to have failed. A second
+     * shutdown signal halts the process immediately with exit code 1.
      *
      * @return the exit code: 0 after a graceful leave or a signal, otherwise 1
-     * @throws ConfigException if the agent cannot start because of its configuration, its data
-     *     directory or a port. The message is intended for the user.
+     * @throws ConfigException if the agent cannot start because of its configuration, its data directory or a port. The
+     *     message is intended for the user.
      */
     public static int run(ConfigSources sources) {
         var signals = new Signals();
@@ -119,8 +117,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         try (var status = new SystemdStatus(systemd);
                 var agent = new Agent(sources, loaded, status, signals, shutdown)) {
             agent.start();
-            signals.started(
-                    () -> agent.reloadAndLog("caught signal: signal=hangup"), agent.metrics::log);
+            signals.started(() -> agent.reloadAndLog("caught signal: signal=hangup"), agent.metrics::log);
             boolean gracefully = shutdown.await();
             status.stopping();
             // A check that uses this agent's HTTP API or DNS server would fail when they close.
@@ -148,24 +145,18 @@ public final class Agent implements AgentControl, AutoCloseable {
         }
     }
 
-    private Agent(
-            ConfigSources sources,
-            LoadedConfig loaded,
-            SystemdStatus status,
-            Signals signals,
-            Shutdown shutdown)
+    private Agent(ConfigSources sources, LoadedConfig loaded, SystemdStatus status, Signals signals, Shutdown shutdown)
             throws IOException {
         this.config = loaded.config();
         this.status = status;
         this.shutdown = shutdown;
-        configWatcher =
-                config.process().autoReloadConfig()
-                        ? new ConfigWatcher(
-                                sources.paths(),
-                                config.tlsFiles(),
-                                Clock.PLATFORM,
-                                () -> reloadAndLog("configuration files changed, reloading"))
-                        : null;
+        configWatcher = config.process().autoReloadConfig()
+                ? new ConfigWatcher(
+                        sources.paths(),
+                        config.tlsFiles(),
+                        Clock.PLATFORM,
+                        () -> reloadAndLog("configuration files changed, reloading"))
+                : null;
         api = LocalApiAddress.of(config);
         metrics = new Metrics(config.telemetry(), List.of(new ProcessMetrics(), this::readGauges));
         try {
@@ -178,78 +169,49 @@ public final class Agent implements AgentControl, AutoCloseable {
             ServerClient servers = cluster.servers(metrics);
             snapshots = createSnapshotScheduler();
             var acls = closer.register(new AclCache(servers, storage.tokens, config, Clock.SYSTEM));
-            local =
-                    closer.register(
-                            new LocalState(
-                                    config,
-                                    storage.node,
-                                    storage.localStore,
-                                    new NodeClient(servers, storage.tokens, config.node().name()),
-                                    this::serviceToken,
-                                    acls::allows,
-                                    this::announceRejections,
-                                    this::announceNodeIndex,
-                                    Clock.SYSTEM,
-                                    Clock.SYSTEM,
-                                    new Random()));
-            readiness =
-                    new ReadinessLog(
-                            config.node().name(),
-                            config.node().server(),
-                            config.node().devMode(),
-                            cluster::usableLeader);
+            local = closer.register(new LocalState(
+                    config,
+                    storage.node,
+                    storage.localStore,
+                    new NodeClient(servers, storage.tokens, config.node().name()),
+                    this::serviceToken,
+                    acls::allows,
+                    this::announceRejections,
+                    this::announceNodeIndex,
+                    Clock.SYSTEM,
+                    Clock.SYSTEM,
+                    new Random()));
+            readiness = new ReadinessLog(
+                    config.node().name(), config.node().server(), config.node().devMode(), cluster::usableLeader);
             local.setSyncListener(readiness);
             cluster.onServersChecked(readiness::update);
-            http =
-                    closer.register(
-                            new HttpApi(
-                                    config,
-                                    servers,
-                                    acls,
-                                    local,
-                                    cluster.membership,
-                                    this,
-                                    metrics));
+            http = closer.register(new HttpApi(config, servers, acls, local, cluster.membership, this, metrics));
             certificates = new CertificateExpiryReporter(tls, http);
             dns = closer.register(new DnsServer(config, servers, this::dnsToken, metrics));
-            watches =
-                    api == null
-                            ? null
-                            : closer.register(
-                                    new WatchRunner(
-                                            api.address(),
-                                            api.tls(),
-                                            config.node().datacenter(),
-                                            storage.localStore,
-                                            warning("notifications")));
-            reloader =
-                    new ConfigReloader(
-                            sources,
-                            loaded,
-                            storage,
-                            local,
-                            http,
-                            dns,
-                            tls,
-                            watches,
-                            configWatcher,
-                            warning("health_watch"));
+            watches = api == null
+                    ? null
+                    : closer.register(new WatchRunner(
+                            api.address(),
+                            api.tls(),
+                            config.node().datacenter(),
+                            storage.localStore,
+                            warning("notifications")));
+            reloader = new ConfigReloader(
+                    sources, loaded, storage, local, http, dns, tls, watches, configWatcher, warning("health_watch"));
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
         }
     }
 
-    /**
-     * Returns a consumer that shows a warning in the health summary, or clears it if it is empty.
-     */
+    /** Returns a consumer that shows a warning in the health summary, or clears it if it is empty. */
     private Consumer<String> warning(String name) {
         return text -> cluster.members.set(MembershipView.WARNING + name, text);
     }
 
     /**
-     * Prints the banner and configures the log. The data directory must exist by now, because a log
-     * file inside it would create it without owner-only permissions.
+     * Prints the banner and configures the log. The data directory must exist by now, because a log file inside it
+     * would create it without owner-only permissions.
      */
     private static void startLogging(LoadedConfig loaded, NodeStorage storage) throws IOException {
         Banner.print(System.out, loaded.config(), storage.node, storage.keyring.isEnabled());
@@ -286,15 +248,11 @@ public final class Agent implements AgentControl, AutoCloseable {
         }
         if (config.node().dataDir() != null) {
             ConnectivityCheck connectivity = cluster.membership.connectivity();
-            HostMonitor monitor =
-                    closer.register(
-                            new HostMonitor(
-                                    storage.directory.path(),
-                                    connectivity::diagnose,
-                                    cluster::wanWarning,
-                                    warnings ->
-                                            cluster.members.announce(
-                                                    MembershipView.WARNING + "host_", warnings)));
+            HostMonitor monitor = closer.register(new HostMonitor(
+                    storage.directory.path(),
+                    connectivity::diagnose,
+                    cluster::wanWarning,
+                    warnings -> cluster.members.announce(MembershipView.WARNING + "host_", warnings)));
             connectivity.onChange(monitor::checkNow);
             cluster.onWanWarningChange(monitor::checkNow);
         }
@@ -323,9 +281,8 @@ public final class Agent implements AgentControl, AutoCloseable {
     }
 
     /**
-     * Leaves the cluster gracefully. A server first transfers leadership if it is the leader. This
-     * method stops anti-entropy before it gossips the leave, so that a later sync cannot register
-     * the node again.
+     * Leaves the cluster gracefully. A server first transfers leadership if it is the leader. This method stops
+     * anti-entropy before it gossips the leave, so that a later sync cannot register the node again.
      */
     private void leaveCluster() {
         if (watches != null) {
@@ -339,8 +296,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         local.stopSync();
         cluster.membership.leave();
         if (storage.keyring.isEnabled()
-                && (config.acl().server().enabled()
-                        || (server == null && storage.tokens.isAclEnabled()))) {
+                && (config.acl().server().enabled() || (server == null && storage.tokens.isAclEnabled()))) {
             cluster.removeProtectedNode(storage);
         }
         if (server != null) {
@@ -367,10 +323,9 @@ public final class Agent implements AgentControl, AutoCloseable {
     }
 
     private String serviceToken(LocalState.Source source) {
-        AgentTokenType type =
-                source == LocalState.Source.FILE
-                        ? AgentTokenType.CONFIG_FILE_SERVICE_REGISTRATION
-                        : AgentTokenType.DEFAULT;
+        AgentTokenType type = source == LocalState.Source.FILE
+                ? AgentTokenType.CONFIG_FILE_SERVICE_REGISTRATION
+                : AgentTokenType.DEFAULT;
         return storage.tokens.secret(type).orElse("");
     }
 
@@ -382,24 +337,20 @@ public final class Agent implements AgentControl, AutoCloseable {
         }
         // Wait for a leader until the next attempt is due, so that an election causes no failure.
         Duration leaderTimeout = SnapshotScheduler.retryDelay(snapshotAgent.interval());
-        return closer.register(
-                new SnapshotScheduler(
-                        new SnapshotStore(
-                                snapshotAgent,
-                                storage.directory.path().resolve("snapshot-staging")),
-                        out -> server.writeSnapshot(out, leaderTimeout),
-                        server.consensus()::clusterId,
-                        snapshotAgent.interval(),
-                        new SnapshotOwnerElection(
-                                cluster.membership, server.consensus(), config.node().name()),
-                        cluster.members::set,
-                        Clock.PLATFORM));
+        return closer.register(new SnapshotScheduler(
+                new SnapshotStore(snapshotAgent, storage.directory.path().resolve("snapshot-staging")),
+                out -> server.writeSnapshot(out, leaderTimeout),
+                server.consensus()::clusterId,
+                snapshotAgent.interval(),
+                new SnapshotOwnerElection(
+                        cluster.membership, server.consensus(), config.node().name()),
+                cluster.members::set,
+                Clock.PLATFORM));
     }
 
     /**
-     * Reports the cluster, certificate, state and snapshot gauges. These gauges cannot be passed to
-     * the constructor of {@link #metrics}, because the components that provide them are created
-     * later.
+     * Reports the cluster, certificate, state and snapshot gauges. These gauges cannot be passed to the constructor of
+     * {@link #metrics}, because the components that provide them are created later.
      */
     private void readGauges(Metrics.Gauges.Sink sink) {
         new ClusterGauges(cluster.membership, this::stats, config.node().datacenter()).read(sink);

@@ -28,8 +28,7 @@ final class AgentStats {
             boolean encrypted) {
         SortedMap<String, SortedMap<String, String>> sections = new TreeMap<>();
         sections.put("agent", agent(local));
-        sections.put(
-                "build", section("prerelease", "", "revision", "", "version", ConsulVersion.TEXT));
+        sections.put("build", section("prerelease", "", "revision", "", "version", ConsulVersion.TEXT));
         var consul = server == null ? client(membership) : consul(config, server, datacenters);
         consul.put("acl", config.acl().server().enabled() ? "enabled" : "disabled");
         sections.put("consul", consul);
@@ -52,23 +51,23 @@ final class AgentStats {
 
     private static SortedMap<String, String> agent(LocalState local) {
         var checks = local.checks().values();
-        long scripts = checks.stream().filter(check -> check.type().equals("script")).count();
+        long scripts =
+                checks.stream().filter(check -> check.type().equals("script")).count();
         long ttls = checks.stream().filter(check -> check.type().equals("ttl")).count();
         SortedMap<String, String> agent = section("check_monitors", scripts, "check_ttls", ttls);
-        agent.putAll(section("checks", checks.size(), "services", local.services().size()));
+        agent.putAll(
+                section("checks", checks.size(), "services", local.services().size()));
         return agent;
     }
 
     private static SortedMap<String, String> client(Membership membership) {
-        long servers =
-                membership.all().stream()
-                        .filter(peer -> peer.server() && peer.state() == MembershipView.State.ALIVE)
-                        .count();
+        long servers = membership.all().stream()
+                .filter(peer -> peer.server() && peer.state() == MembershipView.State.ALIVE)
+                .count();
         return section("known_servers", servers, "server", false);
     }
 
-    private static SortedMap<String, String> consul(
-            AgentConfig config, Server server, int datacenters) {
+    private static SortedMap<String, String> consul(AgentConfig config, Server server, int datacenters) {
         return section(
                 "bootstrap",
                 config.server().bootstrapExpect() == 1,
@@ -91,21 +90,16 @@ final class AgentStats {
         raft.put(
                 "latest_configuration",
                 server.consensus().peers().stream()
-                        .map(peer ->
-                                "{Suffrage:%s ID:%s Address:%s}"
-                                        .formatted(
-                                                peer.voter() ? "Voter" : "Nonvoter",
-                                                peer.id(),
-                                                peer.address()))
+                        .map(peer -> "{Suffrage:%s ID:%s Address:%s}"
+                                .formatted(peer.voter() ? "Voter" : "Nonvoter", peer.id(), peer.address()))
                         .collect(Collectors.joining(" ", "[", "]")));
-        raft.putAll(
-                section(
-                        "latest_configuration_index", 0,
-                        "protocol_version", 3,
-                        "protocol_version_max", 3,
-                        "protocol_version_min", 0,
-                        "snapshot_version_max", 1,
-                        "snapshot_version_min", 0));
+        raft.putAll(section(
+                "latest_configuration_index", 0,
+                "protocol_version", 3,
+                "protocol_version_max", 3,
+                "protocol_version_min", 0,
+                "snapshot_version_max", 1,
+                "snapshot_version_min", 0));
         return raft;
     }
 
@@ -132,7 +126,10 @@ final class AgentStats {
         List<Member> members = membership.members();
         return section(
                 "encrypted", encrypted,
-                "failed", members.stream().filter(m -> m.status() == Member.FAILED).count(),
+                "failed",
+                        members.stream()
+                                .filter(m -> m.status() == Member.FAILED)
+                                .count(),
                 "left", members.stream().filter(m -> m.status() == Member.LEFT).count(),
                 "members", members.size());
     }

@@ -19,25 +19,16 @@ final class Banner {
         line(
                 out,
                 "Server",
-                config.node().server()
-                        + " (Bootstrap: "
-                        + (config.server().bootstrapExpect() == 1)
-                        + ")");
+                config.node().server() + " (Bootstrap: " + (config.server().bootstrapExpect() == 1) + ")");
         line(
                 out,
                 "Client Addr",
                 "%s (HTTP: %d, HTTPS: %d, DNS: %d)"
-                        .formatted(
-                                config.http().addresses(),
-                                ports.http(),
-                                ports.https(),
-                                ports.dns()));
+                        .formatted(config.http().addresses(), ports.http(), ports.https(), ports.dns()));
         line(
                 out,
                 "Cluster Addr",
-                "%s (LAN: %d, WAN: %d)"
-                        .formatted(
-                                config.addresses().advertise(), ports.serfLan(), ports.serfWan()));
+                "%s (LAN: %d, WAN: %d)".formatted(config.addresses().advertise(), ports.serfLan(), ports.serfWan()));
         line(
                 out,
                 "Encrypt",

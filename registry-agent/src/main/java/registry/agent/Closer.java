@@ -6,8 +6,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A stack of resources that are closed in reverse order of registration. A failure to close one is
- * logged and does not affect the others. Not thread-safe.
+ * A stack of resources that are closed in reverse order of registration. A failure to close one is logged and does not
+ * affect the others. Not thread-safe.
  */
 final class Closer implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Closer.class);

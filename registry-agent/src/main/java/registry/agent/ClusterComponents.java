@@ -50,8 +50,8 @@ import registry.server.raft.RaftStorage;
 import registry.server.rpc.LeaderForwarder;
 
 /**
- * The components that connect this agent to its cluster: gossip, the RPC client and, on a server,
- * Raft and the RPC listener.
+ * The components that connect this agent to its cluster: gossip, the RPC client and, on a server, Raft and the RPC
+ * listener.
  */
 final class ClusterComponents {
     private static final Logger log = LoggerFactory.getLogger(ClusterComponents.class);
@@ -65,16 +65,15 @@ final class ClusterComponents {
     final @Nullable Server server;
 
     /**
-     * The directory of remote datacenters. It is null if this is a client agent or if {@code
-     * retry_join_wan} is empty.
+     * The directory of remote datacenters. It is null if this is a client agent or if {@code retry_join_wan} is empty.
      */
     private final @Nullable WanDirectory datacenters;
 
     private final RetryingServerClient router;
 
     /**
-     * Tracks which cluster a client agent belongs to. Null on a server, because a server's cluster
-     * ID is part of its Raft state.
+     * Tracks which cluster a client agent belongs to. Null on a server, because a server's cluster ID is part of its
+     * Raft state.
      */
     private final @Nullable ClusterBinding binding;
 
@@ -102,18 +101,15 @@ final class ClusterComponents {
         if (raftStorage == null) {
             server = null;
             datacenters = null;
-            var selected =
-                    closer.register(
-                            new ClusterBinding(
-                                    storage.directory.persistentFile(ClusterBinding.FILE),
-                                    membership,
-                                    config.node().datacenter(),
-                                    storage.node.id(),
-                                    tls,
-                                    storage.keyring));
-            selected.onChange(() ->
-                    members.announce(
-                            Map.of(MembershipView.CLUSTER_ID, selected.clusterId().orElse(""))));
+            var selected = closer.register(new ClusterBinding(
+                    storage.directory.persistentFile(ClusterBinding.FILE),
+                    membership,
+                    config.node().datacenter(),
+                    storage.node.id(),
+                    tls,
+                    storage.keyring));
+            selected.onChange(() -> members.announce(
+                    Map.of(MembershipView.CLUSTER_ID, selected.clusterId().orElse(""))));
             binding = selected;
             mayChangeCluster = selected::hasNewJoinAddresses;
             router = closer.register(new RpcClient(membership, selected, storage.node.id()));
@@ -121,60 +117,48 @@ final class ClusterComponents {
         }
         binding = null;
         mayChangeCluster = raftStorage::isProvisional;
-        var transport =
-                closer.register(new Transport(raftStorage::clusterId, tls, storage.keyring));
+        var transport = closer.register(new Transport(raftStorage::clusterId, tls, storage.keyring));
         server = closer.register(createServer(storage, raftStorage, transport, metrics));
         datacenters =
-                config.wan().joinsOthers()
-                        ? closer.register(new WanDirectory(config, tls, storage.keyring))
-                        : null;
+                config.wan().joinsOthers() ? closer.register(new WanDirectory(config, tls, storage.keyring)) : null;
         if (!config.wan().primary().isEmpty()) {
             // Even without a path to the primary, a secondary must not act as the ACL authority.
-            server.startAclReplication(
-                    new PrimaryDatacenter(
-                            config.wan().primary(),
-                            datacenters == null ? Datacenters.NONE : datacenters,
-                            () -> replicationToken(storage)));
+            server.startAclReplication(new PrimaryDatacenter(
+                    config.wan().primary(),
+                    datacenters == null ? Datacenters.NONE : datacenters,
+                    () -> replicationToken(storage)));
         }
         var rpc = closer.register(createForwarder(server, storage, transport));
         router = rpc;
         transport.serve(rpc.service(storage.migration::isPending));
-        transport.serve(
-                rpc.wanService(
-                        config.node().datacenter(),
-                        membership::self,
-                        storage.migration::isPending));
-        transport.listen(
-                new InetSocketAddress(
-                        InetAddress.ofLiteral(config.addresses().bind()), config.ports().server()));
+        transport.serve(rpc.wanService(config.node().datacenter(), membership::self, storage.migration::isPending));
+        transport.listen(new InetSocketAddress(
+                InetAddress.ofLiteral(config.addresses().bind()), config.ports().server()));
     }
 
     /**
-     * Returns the ACL replication token. The token is withheld unless remote servers are
-     * authenticated, because any host at a configured address could otherwise obtain it.
+     * Returns the ACL replication token. The token is withheld unless remote servers are authenticated, because any
+     * host at a configured address could otherwise obtain it.
      *
-     * @throws ApiException if there are no remote servers, or neither {@code verify_outgoing} nor
-     *     enforced gossip encryption authenticates them
+     * @throws ApiException if there are no remote servers, or neither {@code verify_outgoing} nor enforced gossip
+     *     encryption authenticates them
      */
     private String replicationToken(NodeStorage storage) {
         if (datacenters == null) {
             throw ApiException.rejected("retry_join_wan is not set");
         }
         if (!datacenters.authenticatesServers()) {
-            throw ApiException.rejected(
-                    "cannot send acl.tokens.replication over an unauthenticated connection; "
-                            + "on this server, either enable verify_outgoing, or set encrypt "
-                            + "with both encrypt_verify_incoming and encrypt_verify_outgoing "
-                            + "enabled");
+            throw ApiException.rejected("cannot send acl.tokens.replication over an unauthenticated connection; "
+                    + "on this server, either enable verify_outgoing, or set encrypt "
+                    + "with both encrypt_verify_incoming and encrypt_verify_outgoing "
+                    + "enabled");
         }
         return storage.tokens.secret(AgentTokenType.REPLICATION).orElse("");
     }
 
-    private Server createServer(
-            NodeStorage storage, RaftStorage raftStorage, Transport transport, Metrics metrics) {
+    private Server createServer(NodeStorage storage, RaftStorage raftStorage, Transport transport, Metrics metrics) {
         ServerConfig serverConfig =
-                config.serverConfig(
-                        storage.directory.path(), storage.node.id(), storage.keyring.isStrict());
+                config.serverConfig(storage.directory.path(), storage.node.id(), storage.keyring.isStrict());
         return new Server(
                 serverConfig,
                 stateMachine -> {
@@ -202,8 +186,7 @@ final class ClusterComponents {
         Runtime.getRuntime().halt(4);
     }
 
-    private LeaderForwarder createForwarder(
-            Server localServer, NodeStorage storage, Transport transport) {
+    private LeaderForwarder createForwarder(Server localServer, NodeStorage storage, Transport transport) {
         WanDirectory remoteDatacenters = datacenters;
         return new LeaderForwarder(
                 remoteDatacenters == null
@@ -215,14 +198,14 @@ final class ClusterComponents {
                                 remoteDatacenters::in),
                 transport,
                 storage.node.id(),
-                IpAddresses.withPort(config.addresses().advertise(), config.ports().server()),
+                IpAddresses.withPort(
+                        config.addresses().advertise(), config.ports().server()),
                 remoteDatacenters == null ? Datacenters.NONE : remoteDatacenters,
                 ServerRoutes::find);
     }
 
     /**
-     * Clears a client agent's stored cluster ID, and blocks until the file has been updated. Does
-     * nothing on a server.
+     * Clears a client agent's stored cluster ID, and blocks until the file has been updated. Does nothing on a server.
      */
     void forgetCluster() {
         if (binding != null) {
@@ -231,15 +214,12 @@ final class ClusterComponents {
     }
 
     /**
-     * Removes this agent's node from the catalog if ACLs protect it from gossip. Call this after
-     * the gossip leave, or the leader registers the node again. A failure is only logged.
+     * Removes this agent's node from the catalog if ACLs protect it from gossip. Call this after the gossip leave, or
+     * the leader registers the node again. A failure is only logged.
      */
     void removeProtectedNode(NodeStorage storage) {
-        var request =
-                ServerRequest.of(
-                        AgentNodeEndpoint.LEAVE,
-                        config.node().name(),
-                        Map.of("id", List.of(storage.node.id())));
+        var request = ServerRequest.of(
+                AgentNodeEndpoint.LEAVE, config.node().name(), Map.of("id", List.of(storage.node.id())));
         try {
             router.call(request.withToken(storage.tokens.nodeSecret()), LEAVE_TIMEOUT);
         } catch (ApiException e) {
@@ -254,16 +234,15 @@ final class ClusterComponents {
 
     /** Lets cloud auto-join observe the leader, and starts the discovery of remote datacenters. */
     void start() {
-        membership.setClusterChecks(
-                () -> router.leaderAddress().isPresent(), this::hasFoundCluster);
+        membership.setClusterChecks(() -> router.leaderAddress().isPresent(), this::hasFoundCluster);
         if (datacenters != null) {
             datacenters.start();
         }
     }
 
     /**
-     * Returns whether this agent no longer depends on join requests. The leader must be a gossip
-     * member, because RPC reconnects on its own after a partition in which the members were reaped.
+     * Returns whether this agent no longer depends on join requests. The leader must be a gossip member, because RPC
+     * reconnects on its own after a partition in which the members were reaped.
      */
     private boolean hasFoundCluster() {
         return !mayChangeCluster.getAsBoolean()
@@ -273,8 +252,8 @@ final class ClusterComponents {
     }
 
     /**
-     * Returns the leader, or empty if it is unknown or not a gossip member, or if the local server
-     * is not {@linkplain Server#isInitialized initialized}.
+     * Returns the leader, or empty if it is unknown or not a gossip member, or if the local server is not
+     * {@linkplain Server#isInitialized initialized}.
      */
     Optional<ReadinessLog.Leader> usableLeader() {
         long term = raftTerm();
@@ -299,8 +278,8 @@ final class ClusterComponents {
     }
 
     /**
-     * Returns the client for this agent's requests to the servers, with metrics, failover and
-     * optional WAN address translation.
+     * Returns the client for this agent's requests to the servers, with metrics, failover and optional WAN address
+     * translation.
      */
     ServerClient servers(Metrics metrics) {
         var metered = new MeteredServerClient(router, metrics);
@@ -310,10 +289,7 @@ final class ClusterComponents {
                         : metered);
     }
 
-    /**
-     * Returns the WAN members. The list is empty on a client agent or if no remote datacenter is
-     * configured.
-     */
+    /** Returns the WAN members. The list is empty on a client agent or if no remote datacenter is configured. */
     List<Member> wanMembers() {
         return datacenters == null ? List.of() : datacenters.members();
     }

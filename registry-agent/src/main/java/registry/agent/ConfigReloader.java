@@ -31,8 +31,7 @@ import registry.rpc.transport.TransportTls;
  * @param tls the TLS settings of the server RPC port, or null if it does not use TLS
  * @param watches the watch runner, or null if the HTTP API is disabled
  * @param configWatcher the file watcher, or null if {@code auto_reload_config} is disabled
- * @param watchWarning receives a message if a health watch is not running, and otherwise an empty
- *     string
+ * @param watchWarning receives a message if a health watch is not running, and otherwise an empty string
  */
 record ConfigReloader(
         ConfigSources sources,
@@ -50,8 +49,8 @@ record ConfigReloader(
     /**
      * Reloads the configuration, and returns the changed keys that require a restart.
      *
-     * @throws ApiException if the new configuration is invalid, in which case it is not applied; or
-     *     if the TLS files cannot be loaded, in which case all other settings are applied
+     * @throws ApiException if the new configuration is invalid, in which case it is not applied; or if the TLS files
+     *     cannot be loaded, in which case all other settings are applied
      */
     List<String> run() {
         LoadedConfig reloaded;
@@ -75,8 +74,7 @@ record ConfigReloader(
         }
         if (!restartKeys.isEmpty()) {
             log.warn(
-                    "some configuration changes need a restart to take effect: keys={}",
-                    String.join(",", restartKeys));
+                    "some configuration changes need a restart to take effect: keys={}", String.join(",", restartKeys));
         }
         local.reload(next.definitions());
         data.tokens.reload(next.acl().tokens());
@@ -128,11 +126,9 @@ record ConfigReloader(
 
     void reloadWatches(LoadedConfig next) {
         List<WatchDefinition> definitions = next.config().definitions().watches();
-        boolean isHealthWatchSkipped =
-                !next.healthWatchErrors().isEmpty()
-                        || (watches == null
-                                && definitions.stream()
-                                        .anyMatch(each -> each.type().equals(HealthWatch.TYPE)));
+        boolean isHealthWatchSkipped = !next.healthWatchErrors().isEmpty()
+                || (watches == null
+                        && definitions.stream().anyMatch(each -> each.type().equals(HealthWatch.TYPE)));
         watchWarning.accept(
                 isHealthWatchSkipped
                         ? "notifications are not delivered, because a health watch is misconfigured; see the agent's log"
@@ -140,9 +136,7 @@ record ConfigReloader(
         if (watches != null) {
             watches.reload(definitions);
         } else if (!definitions.isEmpty()) {
-            log.warn(
-                    "watches are disabled because they require the HTTP API; set ports.http"
-                            + " or ports.https");
+            log.warn("watches are disabled because they require the HTTP API; set ports.http" + " or ports.https");
         }
     }
 }

@@ -22,9 +22,9 @@ import registry.common.task.Clock;
 import registry.common.task.Loop;
 
 /**
- * A periodic check for problems that an operator has to fix. It detects a nearly full disk, blocked
- * gossip traffic, and a failed connection to another datacenter. It also detects that another
- * program, such as Consul, may start in place of this agent.
+ * A periodic check for problems that an operator has to fix. It detects a nearly full disk, blocked gossip traffic, and
+ * a failed connection to another datacenter. It also detects that another program, such as Consul, may start in place
+ * of this agent.
  */
 final class HostMonitor implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(HostMonitor.class);
@@ -45,12 +45,10 @@ final class HostMonitor implements AutoCloseable {
     /**
      * Starts the monitor.
      *
-     * @param port supplies the current problem with the gossip port, or empty if there is none. The
-     *     supplier may block.
-     * @param datacenter supplies the reason why a connection to a remote datacenter fails, or empty
-     *     if none fails
-     * @param listener the consumer that receives all current warnings whenever they change. The map
-     *     key is the kind of warning, such as {@code disk}.
+     * @param port supplies the current problem with the gossip port, or empty if there is none. The supplier may block.
+     * @param datacenter supplies the reason why a connection to a remote datacenter fails, or empty if none fails
+     * @param listener the consumer that receives all current warnings whenever they change. The map key is the kind of
+     *     warning, such as {@code disk}.
      */
     HostMonitor(
             Path dataDir,
@@ -67,9 +65,7 @@ final class HostMonitor implements AutoCloseable {
     private Duration check() throws InterruptedException {
         var warnings = new TreeMap<String, String>();
         Path launcher = Path.of(System.getProperty("registry.launcher", ""));
-        DiskIo.call(() ->
-                        checkLauncher(launcher)
-                                .or(() -> checkOtherUnit(OWN_CGROUPS, SYSTEMD_UNITS_DIR)))
+        DiskIo.call(() -> checkLauncher(launcher).or(() -> checkOtherUnit(OWN_CGROUPS, SYSTEMD_UNITS_DIR)))
                 .ifPresent(text -> warnings.put("consul", text));
         DiskIo.call(() -> checkDiskUsage(dataDir)).ifPresent(text -> warnings.put("disk", text));
         port.get().ifPresent(text -> warnings.put("port", text));
@@ -92,20 +88,19 @@ final class HostMonitor implements AutoCloseable {
     }
 
     /**
-     * Returns a warning if a binary has replaced the launcher, which is a shell script in every
-     * build. A tool that installs Consul either replaces the link of a migrated host or writes
-     * through it, so the link's target proves nothing.
+     * Returns a warning if a binary has replaced the launcher, which is a shell script in every build. A tool that
+     * installs Consul either replaces the link of a migrated host or writes through it, so the link's target proves
+     * nothing.
      *
      * @param launcher the path by which this agent was started
      */
     static Optional<String> checkLauncher(Path launcher) {
         try (InputStream in = Files.newInputStream(launcher)) {
             if (Arrays.equals(in.readNBytes(ELF_MAGIC.length), ELF_MAGIC)) {
-                return Optional.of(
-                        launcher
-                                + " has been replaced, so a restart may start Consul with outdated "
-                                + "data; link it to registry again, or reinstall registry-agent if "
-                                + "it still links there");
+                return Optional.of(launcher
+                        + " has been replaced, so a restart may start Consul with outdated "
+                        + "data; link it to registry again, or reinstall registry-agent if "
+                        + "it still links there");
             }
         } catch (IOException e) {
             log.debug("failed to read the launcher: error={}", e.toString());
@@ -114,8 +109,8 @@ final class HostMonitor implements AutoCloseable {
     }
 
     /**
-     * Returns a warning if this agent runs in {@code registry.service} or {@code consul.service},
-     * and the other unit is enabled.
+     * Returns a warning if this agent runs in {@code registry.service} or {@code consul.service}, and the other unit is
+     * enabled.
      *
      * @param cgroups the file that lists this process's control groups; see cgroups(7)
      * @param units the directory that contains systemd's links to enabled units
@@ -129,10 +124,9 @@ final class HostMonitor implements AutoCloseable {
             String other = own.group(1).equals("consul") ? "registry" : "consul";
             for (Path target : targets) {
                 if (Files.exists(target.resolve(other + ".service"))) {
-                    return Optional.of(
-                            ("%s.service is enabled, so it may start instead of this agent at the "
-                                            + "next boot; run: systemctl disable %s")
-                                    .formatted(other, other));
+                    return Optional.of(("%s.service is enabled, so it may start instead of this agent at the "
+                                    + "next boot; run: systemctl disable %s")
+                            .formatted(other, other));
                 }
             }
         } catch (IOException e) {
@@ -154,9 +148,8 @@ final class HostMonitor implements AutoCloseable {
                 ? Optional.empty()
                 // Report the threshold instead of the actual usage, because a warning is
                 // logged and gossiped again whenever its text changes.
-                : Optional.of(
-                        "the disk that holds data_dir is at least %d%% full: %s"
-                                .formatted(MAX_DISK_USAGE_PERCENT, dataDir));
+                : Optional.of("the disk that holds data_dir is at least %d%% full: %s"
+                        .formatted(MAX_DISK_USAGE_PERCENT, dataDir));
     }
 
     @Override

@@ -17,10 +17,7 @@ import registry.common.tls.TlsFiles;
 record LocalApiAddress(URI address, ClientTls tls) {
     private static final String UNIX = "unix://";
 
-    /**
-     * Returns the local API address, preferring plain HTTP to HTTPS, or null if the API is
-     * disabled.
-     */
+    /** Returns the local API address, preferring plain HTTP to HTTPS, or null if the API is disabled. */
     static @Nullable LocalApiAddress of(AgentConfig config) {
         if (config.ports().http() > 0) {
             List<String> addresses = config.http().addresses();
@@ -37,7 +34,10 @@ record LocalApiAddress(URI address, ClientTls tls) {
         return https.addresses().isEmpty()
                 ? null
                 : new LocalApiAddress(
-                        address("https", https.addresses().getFirst(), config.ports().https()),
+                        address(
+                                "https",
+                                https.addresses().getFirst(),
+                                config.ports().https()),
                         tls(https));
     }
 
@@ -54,8 +54,8 @@ record LocalApiAddress(URI address, ClientTls tls) {
     }
 
     /**
-     * Returns TLS settings that do not verify the server's certificate. Verification is
-     * unnecessary, because only this agent listens on the address.
+     * Returns TLS settings that do not verify the server's certificate. Verification is unnecessary, because only this
+     * agent listens on the address.
      */
     private static ClientTls tls(Https https) {
         return new ClientTls(

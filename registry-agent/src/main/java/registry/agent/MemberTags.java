@@ -8,8 +8,8 @@ import registry.api.Member;
 import registry.api.compat.ConsulVersion;
 
 /**
- * The gossip tags of a node, which clients use to identify servers. The tags follow Consul 1.9.8,
- * with an additional tag on servers that save scheduled snapshots.
+ * The gossip tags of a node, which clients use to identify servers. The tags follow Consul 1.9.8, with an additional
+ * tag on servers that save scheduled snapshots.
  */
 final class MemberTags {
     private MemberTags() {}

@@ -24,8 +24,8 @@ import registry.server.storage.DataDirectory;
 import registry.server.storage.NodeStore;
 
 /**
- * The persistent state in this node's data directory: the node ID, ACL tokens, the gossip keyring,
- * local registrations and, on a server, the Raft log.
+ * The persistent state in this node's data directory: the node ID, ACL tokens, the gossip keyring, local registrations
+ * and, on a server, the Raft log.
  */
 final class NodeStorage {
     private final AgentConfig config;
@@ -41,15 +41,12 @@ final class NodeStorage {
     final LocalStore localStore;
     final Node node;
 
-    /**
-     * The gossip membership that was opened to recover a damaged database, or null if no recovery
-     * was needed.
-     */
+    /** The gossip membership that was opened to recover a damaged database, or null if no recovery was needed. */
     private final @Nullable GossipMembership recovered;
 
     /**
-     * Creates and locks the data directory, writes the PID file, and opens the database. If the
-     * database is damaged, blocks until {@link DatabaseRecovery} has replaced it.
+     * Creates and locks the data directory, writes the PID file, and opens the database. If the database is damaged,
+     * blocks until {@link DatabaseRecovery} has replaced it.
      *
      * @param tls the TLS settings for connections between nodes, or null to disable TLS
      */
@@ -69,17 +66,14 @@ final class NodeStorage {
         // The file is written and deleted under the lock, so a second agent cannot change it.
         writePidFile(config.process().pidFile(), closer);
         tokens = new AgentTokens(directory.path(), config.acl().tokens());
-        keyring =
-                Keyring.of(
-                        config.gossip().security(), directory.persistentFile("serf/local.keyring"));
+        keyring = Keyring.of(config.gossip().security(), directory.persistentFile("serf/local.keyring"));
         String configuredId = migration.nodeId(config.node().id()).orElse("");
         GossipMembership member = null;
         Database database;
         try {
             database = Database.open(config, locked, directory.path(), configuredId);
         } catch (DamagedDatabaseException e) {
-            status.starting(
-                    "the local database is damaged and will be replaced when a leader is reachable");
+            status.starting("the local database is damaged and will be replaced when a leader is reachable");
             var recovery = new DatabaseRecovery(config, directory.path(), e);
             member = recovery.run(locked, this::gossip, tls, keyring);
             database = Database.open(config, locked, directory.path(), configuredId);
@@ -108,8 +102,7 @@ final class NodeStorage {
          *
          * @throws DamagedDatabaseException if data is corrupt or missing
          */
-        static Database open(
-                AgentConfig config, DataDirectory locked, Path dataDir, String configuredId)
+        static Database open(AgentConfig config, DataDirectory locked, Path dataDir, String configuredId)
                 throws IOException {
             NodeStore store = NodeStore.open(locked);
             try {
@@ -128,10 +121,10 @@ final class NodeStorage {
     }
 
     /**
-     * Opens the gossip membership and returns it, or returns the membership that database recovery
-     * has already opened. Opening normally happens in the background. On a server that has seed
-     * addresses but no stored Raft peers, this method blocks instead, because the server must
-     * discover the existing members before it decides whether to bootstrap a cluster.
+     * Opens the gossip membership and returns it, or returns the membership that database recovery has already opened.
+     * Opening normally happens in the background. On a server that has seed addresses but no stored Raft peers, this
+     * method blocks instead, because the server must discover the existing members before it decides whether to
+     * bootstrap a cluster.
      */
     GossipMembership join(Shutdown shutdown) throws IOException {
         if (recovered != null) {

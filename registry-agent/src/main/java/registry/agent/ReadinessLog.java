@@ -9,18 +9,16 @@ import org.slf4j.event.Level;
 import registry.agent.local.SyncListener;
 
 /**
- * The lines of Consul's log that test fixtures wait for. A fixture sends its first request as soon
- * as it reads its line, so no other message may contain these texts. "Wait for a log line" in
- * docs/reference/test-cluster.md lists what each line promises.
+ * The lines of Consul's log that test fixtures wait for. A fixture sends its first request as soon as it reads its
+ * line, so no other message may contain these texts. "Wait for a log line" in docs/reference/test-cluster.md lists what
+ * each line promises.
  *
  * <p>This class is thread-safe.
  */
 final class ReadinessLog implements SyncListener {
     private static final Logger log = LoggerFactory.getLogger(ReadinessLog.class);
 
-    /**
-     * A leader's node name and Raft term. The term is 0 on a client agent, which does not know it.
-     */
+    /** A leader's node name and Raft term. The term is 0 on a client agent, which does not know it. */
     record Leader(String name, long term) {}
 
     private final String nodeName;
@@ -45,11 +43,7 @@ final class ReadinessLog implements SyncListener {
      *
      * @param usableLeader see {@link ClusterComponents#usableLeader}
      */
-    ReadinessLog(
-            String nodeName,
-            boolean isServer,
-            boolean isDevMode,
-            Supplier<Optional<Leader>> usableLeader) {
+    ReadinessLog(String nodeName, boolean isServer, boolean isDevMode, Supplier<Optional<Leader>> usableLeader) {
         this.nodeName = nodeName;
         this.isServer = isServer;
         this.isDevMode = isDevMode;
@@ -86,8 +80,7 @@ final class ReadinessLog implements SyncListener {
 
     /** Logs the lines that have become true. Call this whenever the leader may have changed. */
     synchronized void update() {
-        Optional<Leader> leader =
-                isStarted && hasSyncResponse ? usableLeader.get() : Optional.empty();
+        Optional<Leader> leader = isStarted && hasSyncResponse ? usableLeader.get() : Optional.empty();
         if (leader.isEmpty()) {
             return;
         }
@@ -104,16 +97,12 @@ final class ReadinessLog implements SyncListener {
     private void logLeader(String leader) {
         // The package in a logger's name becomes the prefix of its lines.
         Logger roleLog =
-                LoggerFactory.getLogger(
-                        "registry.agent." + (isServer ? "server" : "client") + ".ReadinessLog");
+                LoggerFactory.getLogger("registry.agent." + (isServer ? "server" : "client") + ".ReadinessLog");
         if (leader.equals(nodeName)) {
             roleLog.info("cluster leadership acquired");
         }
         // The field has the form of Consul 1.6. A second line would look like a second election.
-        roleLog.info(
-                "New leader elected: payload={} legacy=\"consul: New leader elected: {}\"",
-                leader,
-                leader);
+        roleLog.info("New leader elected: payload={} legacy=\"consul: New leader elected: {}\"", leader, leader);
     }
 
     private void logSync() {

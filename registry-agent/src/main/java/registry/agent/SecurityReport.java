@@ -10,9 +10,7 @@ import registry.common.encryption.Admission.Port;
 import registry.common.encryption.Admission.Role;
 import registry.common.encryption.Keyring;
 
-/**
- * Logs at startup how the RPC and gossip ports are protected, and warns about insecure settings.
- */
+/** Logs at startup how the RPC and gossip ports are protected, and warns about insecure settings. */
 final class SecurityReport {
     private static final Logger log = LoggerFactory.getLogger(SecurityReport.class);
 
@@ -21,25 +19,31 @@ final class SecurityReport {
     static void log(AgentConfig config, Keyring keyring) {
         Admission admission = config.rpcTls().admission(keyring);
         boolean aclEnabled = config.acl().server().enabled();
-        logPort(admission, Port.GOSSIP, config.addresses().serfLan(), config.ports().serfLan());
+        logPort(
+                admission,
+                Port.GOSSIP,
+                config.addresses().serfLan(),
+                config.ports().serfLan());
         if (config.node().server()) {
-            logPort(admission, Port.RPC, config.addresses().bind(), config.ports().server());
+            logPort(
+                    admission,
+                    Port.RPC,
+                    config.addresses().bind(),
+                    config.ports().server());
             warnAboutAcls(config, admission, aclEnabled);
             if (aclEnabled && !keyring.isStrict()) {
-                log.warn(
-                        "this server does not enforce gossip encryption, so other agents "
-                                + "need an ACL token to register their nodes. Either set "
-                                + "acl.tokens.agent on each agent, or set encrypt and enable "
-                                + "both encrypt_verify_incoming and encrypt_verify_outgoing");
+                log.warn("this server does not enforce gossip encryption, so other agents "
+                        + "need an ACL token to register their nodes. Either set "
+                        + "acl.tokens.agent on each agent, or set encrypt and enable "
+                        + "both encrypt_verify_incoming and encrypt_verify_outgoing");
             }
         }
         if (!config.wan().primary().isEmpty() && !admission.verifyServerHostname()) {
-            log.warn(
-                    "primary_datacenter is set without verify_server_hostname, so "
-                            + "acl.tokens.replication could be sent to a host that impersonates a "
-                            + "server at a retry_join_wan address. That host needs only the "
-                            + "gossip key or any certificate from your CA. Enable "
-                            + "verify_server_hostname on this server");
+            log.warn("primary_datacenter is set without verify_server_hostname, so "
+                    + "acl.tokens.replication could be sent to a host that impersonates a "
+                    + "server at a retry_join_wan address. That host needs only the "
+                    + "gossip key or any certificate from your CA. Enable "
+                    + "verify_server_hostname on this server");
         }
     }
 
@@ -60,8 +64,7 @@ final class SecurityReport {
     }
 
     private static void warnAboutAcls(AgentConfig config, Admission admission, boolean aclEnabled) {
-        boolean deniesByDefault =
-                aclEnabled && config.acl().server().defaultPolicy() == DefaultPolicy.DENY;
+        boolean deniesByDefault = aclEnabled && config.acl().server().defaultPolicy() == DefaultPolicy.DENY;
         if (!deniesByDefault && admission.roleWithoutCertificate(Port.RPC, false) == Role.CLIENT) {
             log.warn(
                     "auto_encrypt.allow_tls lets unauthenticated peers read and write all "
@@ -69,9 +72,7 @@ final class SecurityReport {
                             + "or enable ACLs with default_policy \"deny\": port={}",
                     config.ports().server());
         }
-        if (aclEnabled
-                && admission.keyRequired()
-                && admission.roleWithoutCertificate(Port.RPC, true) == Role.SERVER) {
+        if (aclEnabled && admission.keyRequired() && admission.roleWithoutCertificate(Port.RPC, true) == Role.SERVER) {
             log.warn(
                     "any host with the gossip key can join Raft and bypass ACLs; set verify_incoming and verify_server_hostname to require a server certificate: port={}",
                     config.ports().server());

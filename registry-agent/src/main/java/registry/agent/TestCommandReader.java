@@ -15,9 +15,9 @@ import registry.api.ApiException;
 import registry.common.harness.AgentDirectory;
 
 /**
- * Executes the commands that {@code registry test-cluster} writes to this agent's standard input.
- * Each line has the form {@code ID COMMAND ARGUMENT}. The response is a file named {@code ID} in
- * the {@link AgentDirectory}. It contains the error message, or nothing if the command succeeded.
+ * Executes the commands that {@code registry test-cluster} writes to this agent's standard input. Each line has the
+ * form {@code ID COMMAND ARGUMENT}. The response is a file named {@code ID} in the {@link AgentDirectory}. It contains
+ * the error message, or nothing if the command succeeded.
  */
 public final class TestCommandReader {
     private static final Logger log = LoggerFactory.getLogger(TestCommandReader.class);

@@ -24,8 +24,8 @@ import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotArchive;
 
 /**
- * Dependency rules for the agent's packages. Libraries such as Jetty, JGroups and RocksDB are
- * confined to the code that adapts them.
+ * Dependency rules for the agent's packages. Libraries such as Jetty, JGroups and RocksDB are confined to the code that
+ * adapts them.
  */
 @ArchTag("verify")
 @AnalyzeClasses(packages = "registry.agent", importOptions = ImportOption.DoNotIncludeTests.class)
@@ -38,20 +38,20 @@ class ArchitectureTest {
         "registry.agent.gossip.."
     };
 
-    private static final List<Class<?>> SERVER_FACADE =
-            List.of(
-                    ServerRoute.class,
-                    ServerRoutes.class,
-                    ServerConfig.class,
-                    AclConfig.class,
-                    RestoreUploader.class,
-                    SnapshotArchive.class);
+    private static final List<Class<?>> SERVER_FACADE = List.of(
+            ServerRoute.class,
+            ServerRoutes.class,
+            ServerConfig.class,
+            AclConfig.class,
+            RestoreUploader.class,
+            SnapshotArchive.class);
 
     @ArchTest
     static final ArchRule packagesHaveNoCycles =
             slices().matching("registry.agent.(*)..").should().beFreeOfCycles();
 
-    @ArchTest static final ArchRule subpackagesDoNotDependOnRoot = isRoot("registry.agent");
+    @ArchTest
+    static final ArchRule subpackagesDoNotDependOnRoot = isRoot("registry.agent");
 
     @ArchTest
     static final ArchRule httpPackagesHaveNoCycles =
@@ -65,124 +65,98 @@ class ArchitectureTest {
             slices().matching("registry.agent.gossip.(*)..").should().beFreeOfCycles();
 
     @ArchTest
-    static final ArchRule gossipSubpackagesDoNotDependOnGossipRoot =
-            isRoot("registry.agent.gossip");
+    static final ArchRule gossipSubpackagesDoNotDependOnGossipRoot = isRoot("registry.agent.gossip");
 
     @ArchTest
-    static final ArchRule webServerStaysInHttp =
-            onlyIn("http", "io.javalin..", "jakarta.servlet..", "kotlin..");
+    static final ArchRule webServerStaysInHttp = onlyIn("http", "io.javalin..", "jakarta.servlet..", "kotlin..");
 
     /**
-     * The rule that confines Jetty to the HTTP packages. The HTTP/2 client for health checks is
-     * exempt, because it uses Jetty's frame parser and generator.
+     * The rule that confines Jetty to the HTTP packages. The HTTP/2 client for health checks is exempt, because it uses
+     * Jetty's frame parser and generator.
      */
     @ArchTest
-    static final ArchRule jettyStaysInHttpAndTheHttp2Client =
-            noClasses()
-                    .that()
-                    .resideOutsideOfPackage("registry.agent.http..")
-                    .and()
-                    .haveNameNotMatching("registry.agent.check.(Http2Connection.*|GrpcCheck)")
-                    .should()
-                    .dependOnClassesThat()
-                    .resideInAPackage("org.eclipse.jetty..");
+    static final ArchRule jettyStaysInHttpAndTheHttp2Client = noClasses()
+            .that()
+            .resideOutsideOfPackage("registry.agent.http..")
+            .and()
+            .haveNameNotMatching("registry.agent.check.(Http2Connection.*|GrpcCheck)")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("org.eclipse.jetty..");
 
     @ArchTest
-    static final ArchRule routesDoNotDependOnWebServer =
-            noClasses()
-                    .that()
-                    .resideInAnyPackage(
-                            "registry.agent.http.route..",
-                            "registry.agent.http.forward..",
-                            "registry.agent.http.local..")
-                    .should()
-                    .dependOnClassesThat()
-                    .resideInAnyPackage("io.javalin..", "org.eclipse.jetty..");
+    static final ArchRule routesDoNotDependOnWebServer = noClasses()
+            .that()
+            .resideInAnyPackage(
+                    "registry.agent.http.route..", "registry.agent.http.forward..", "registry.agent.http.local..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("io.javalin..", "org.eclipse.jetty..");
 
     /**
-     * The rule that forbids predictable random number generators in the classes that create DNS
-     * query IDs and secrets. An attacker must not be able to guess those values.
+     * The rule that forbids predictable random number generators in the classes that create DNS query IDs and secrets.
+     * An attacker must not be able to guess those values.
      */
     @ArchTest
-    static final ArchRule securityCodeUsesNoPredictableRandomNumbers =
-            noClasses()
-                    .that()
-                    .haveNameMatching(
-                            "registry\\.agent\\.(dns\\.Recursors|token\\.|gossip\\.encryption\\.).*")
-                    .should()
-                    .accessClassesThat()
-                    .belongToAnyOf(Random.class, SplittableRandom.class, ThreadLocalRandom.class);
+    static final ArchRule securityCodeUsesNoPredictableRandomNumbers = noClasses()
+            .that()
+            .haveNameMatching("registry\\.agent\\.(dns\\.Recursors|token\\.|gossip\\.encryption\\.).*")
+            .should()
+            .accessClassesThat()
+            .belongToAnyOf(Random.class, SplittableRandom.class, ThreadLocalRandom.class);
 
     /** A route passes its caller's permissions to the local state, and never a substitute. */
     @ArchTest
-    static final ArchRule localRoutesDoNotBypassAuthorization =
-            noClasses()
-                    .that()
-                    .resideInAnyPackage("registry.agent.http.local..", "registry.agent.local..")
-                    .should()
-                    .accessField(Authorizer.class, "ALLOW_ALL");
+    static final ArchRule localRoutesDoNotBypassAuthorization = noClasses()
+            .that()
+            .resideInAnyPackage("registry.agent.http.local..", "registry.agent.local..")
+            .should()
+            .accessField(Authorizer.class, "ALLOW_ALL");
 
     @ArchTest
-    static final ArchRule onlyLoaderAndReaperHaveTheAgentsAuthority =
-            noClasses()
-                    .that()
-                    .haveNameNotMatching(
-                            ".*\\.(Authority.Agent|Registrant|DefinitionLoader|CriticalServiceReaper)")
-                    .should()
-                    .accessTargetWhere(
-                            describe(
-                                    "the target has the agent's own authority",
-                                    access ->
-                                            access.getTarget()
-                                                    .getFullName()
-                                                    .matches(
-                                                            ".*\\.(Authority.Agent\\..*|Registrant\\.(RELOAD|startup.*))")));
-
-    @ArchTest static final ArchRule dnsLibraryStaysInDns = onlyIn("dns", "org.xbill..");
-
-    @ArchTest static final ArchRule jgroupsStaysInGossip = onlyIn("gossip", "org.jgroups..");
-
-    @ArchTest static final ArchRule agentDoesNotUseJraft = nowhere("com.alipay..");
+    static final ArchRule onlyLoaderAndReaperHaveTheAgentsAuthority = noClasses()
+            .that()
+            .haveNameNotMatching(".*\\.(Authority.Agent|Registrant|DefinitionLoader|CriticalServiceReaper)")
+            .should()
+            .accessTargetWhere(describe(
+                    "the target has the agent's own authority",
+                    access -> access.getTarget()
+                            .getFullName()
+                            .matches(".*\\.(Authority.Agent\\..*|Registrant\\.(RELOAD|startup.*))")));
 
     @ArchTest
-    static final ArchRule onlyLocalStoreUsesRocksDb =
-            noClasses()
-                    .that(
-                            describe(
-                                    "are not LocalStore",
-                                    type ->
-                                            !type.getName()
-                                                    .matches(
-                                                            "registry\\.agent\\.local\\.LocalStore(\\$.*)?")))
-                    .should()
-                    .dependOnClassesThat()
-                    .resideInAPackage("org.rocksdb..");
+    static final ArchRule dnsLibraryStaysInDns = onlyIn("dns", "org.xbill..");
+
+    @ArchTest
+    static final ArchRule jgroupsStaysInGossip = onlyIn("gossip", "org.jgroups..");
+
+    @ArchTest
+    static final ArchRule agentDoesNotUseJraft = nowhere("com.alipay..");
+
+    @ArchTest
+    static final ArchRule onlyLocalStoreUsesRocksDb = noClasses()
+            .that(describe(
+                    "are not LocalStore",
+                    type -> !type.getName().matches("registry\\.agent\\.local\\.LocalStore(\\$.*)?")))
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("org.rocksdb..");
 
     /**
-     * Request-handling code also runs on client agents, so it must not access a server's state,
-     * Raft or storage. The exceptions are route constants and the classes listed in {@link
-     * #SERVER_FACADE}.
+     * Request-handling code also runs on client agents, so it must not access a server's state, Raft or storage. The
+     * exceptions are route constants and the classes listed in {@link #SERVER_FACADE}.
      */
     @ArchTest
-    static final ArchRule requestHandlingUsesOnlyRoutesAndTheServerFacade =
-            noClasses()
-                    .that()
-                    .resideInAnyPackage(REQUEST_HANDLING)
-                    .should()
-                    .dependOnClassesThat(
-                            describe(
-                                    "are internal to the server",
-                                    type ->
-                                            isServerClass(type)
-                                                    && !isFacade(type)
-                                                    && !isEndpoint(type)))
-                    .orShould()
-                    .accessTargetWhere(
-                            describe(
-                                    "the target is a member of an endpoint other than a route constant",
-                                    access ->
-                                            isEndpoint(access.getTargetOwner())
-                                                    && !isRouteConstant(access.getTarget())));
+    static final ArchRule requestHandlingUsesOnlyRoutesAndTheServerFacade = noClasses()
+            .that()
+            .resideInAnyPackage(REQUEST_HANDLING)
+            .should()
+            .dependOnClassesThat(describe(
+                    "are internal to the server", type -> isServerClass(type) && !isFacade(type) && !isEndpoint(type)))
+            .orShould()
+            .accessTargetWhere(describe(
+                    "the target is a member of an endpoint other than a route constant",
+                    access -> isEndpoint(access.getTargetOwner()) && !isRouteConstant(access.getTarget())));
 
     private static boolean isServerClass(JavaClass type) {
         return type.getBaseComponentType().getName().startsWith("registry.server.");
@@ -203,8 +177,8 @@ class ArchitectureTest {
     }
 
     /**
-     * Returns a rule that forbids subpackages from depending on the given parent package. The
-     * parent package exists only to wire its subpackages together.
+     * Returns a rule that forbids subpackages from depending on the given parent package. The parent package exists
+     * only to wire its subpackages together.
      */
     private static ArchRule isRoot(String name) {
         return noClasses()

@@ -7,8 +7,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 
 /**
- * A test helper that asserts that CPU time grows about linearly with the input size. It detects
- * code that is vulnerable to algorithmic complexity attacks.
+ * A test helper that asserts that CPU time grows about linearly with the input size. It detects code that is vulnerable
+ * to algorithmic complexity attacks.
  */
 public final class CpuTime {
     private static final long FLOOR_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
@@ -16,9 +16,9 @@ public final class CpuTime {
     private CpuTime() {}
 
     /**
-     * Asserts that an input of size {@code 8 * n} takes less than 24 times the CPU time of an input
-     * of size {@code n}. The smaller input is counted as taking at least 5 ms. Choose {@code n} so
-     * that quadratic behavior would take seconds.
+     * Asserts that an input of size {@code 8 * n} takes less than 24 times the CPU time of an input of size {@code n}.
+     * The smaller input is counted as taking at least 5 ms. Choose {@code n} so that quadratic behavior would take
+     * seconds.
      *
      * @param taskForSize creates an input of the given size and returns the task that processes it
      */
@@ -31,8 +31,8 @@ public final class CpuTime {
     }
 
     /**
-     * Returns the lowest CPU time of three runs, to exclude JIT warmup. Stops after the first run
-     * that takes less than {@code targetNanos}.
+     * Returns the lowest CPU time of three runs, to exclude JIT warmup. Stops after the first run that takes less than
+     * {@code targetNanos}.
      */
     private static long minCpuNanos(Runnable task, long targetNanos) {
         var threads = ManagementFactory.getThreadMXBean();

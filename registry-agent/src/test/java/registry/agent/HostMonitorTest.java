@@ -16,7 +16,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class HostMonitorTest {
     private static final Path LAUNCHER = Path.of("../registry-cli/src/main/dist/bin/registry");
 
-    @TempDir Path root;
+    @TempDir
+    Path root;
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
@@ -43,8 +44,8 @@ class HostMonitorTest {
         "session-1.scope, registry consul,",
         "test-registry.service, consul,"
     })
-    void advisesDisablingOnlyTheUnitThatDoesNotRunTheAgent(
-            String own, String enabled, String advice) throws IOException {
+    void advisesDisablingOnlyTheUnitThatDoesNotRunTheAgent(String own, String enabled, String advice)
+            throws IOException {
         Path cgroups = Files.writeString(root.resolve("cgroup"), "0::/system.slice/" + own + "\n");
         Path wants = Files.createDirectory(root.resolve("multi-user.target.wants"));
         for (String unit : enabled.split(" ")) {

@@ -29,15 +29,11 @@ class ReadinessLogTest {
 
     @BeforeEach
     void captureLinesOfTestThread() {
-        tap =
-                AgentLog.tap(
-                        "info",
-                        false,
-                        line -> {
-                            if (Thread.currentThread().threadId() == testThread) {
-                                lines.add(line.substring(line.indexOf(']') + 1).strip());
-                            }
-                        });
+        tap = AgentLog.tap("info", false, line -> {
+            if (Thread.currentThread().threadId() == testThread) {
+                lines.add(line.substring(line.indexOf(']') + 1).strip());
+            }
+        });
     }
 
     @AfterEach
@@ -66,12 +62,7 @@ class ReadinessLogTest {
             }
         }
         assertThat(lines)
-                .containsExactly(
-                        RUNNING,
-                        ACQUIRED,
-                        elected("server", "n1"),
-                        SYNCED,
-                        "agent: Synced service 'consul'");
+                .containsExactly(RUNNING, ACQUIRED, elected("server", "n1"), SYNCED, "agent: Synced service 'consul'");
     }
 
     @Test
@@ -99,8 +90,7 @@ class ReadinessLogTest {
             elect(readiness, name);
         }
 
-        assertThat(lines)
-                .containsExactly(ACQUIRED, elected("server", "n1"), elected("server", "n2"));
+        assertThat(lines).containsExactly(ACQUIRED, elected("server", "n1"), elected("server", "n2"));
     }
 
     @Test

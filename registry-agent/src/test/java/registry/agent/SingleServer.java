@@ -28,25 +28,19 @@ public final class SingleServer implements AutoCloseable {
 
     public SingleServer(Path dir, String nodeId, AclConfig acl) throws IOException {
         store = NodeStore.open(dir);
-        var config =
-                ServerConfig.of(
-                        dir,
-                        builder -> {
-                            builder.nodeName = "n1";
-                            builder.nodeId = nodeId;
-                            builder.address = "10.0.0.1";
-                            builder.options =
-                                    ServerConfig.Options.of(
-                                            options -> options.electionTimeoutMillis = 300);
-                            builder.acl = acl;
-                        });
-        server =
-                new Server(
-                        config,
-                        stateMachine -> start(config, stateMachine),
-                        new EmptyMembership(),
-                        Clock.SYSTEM,
-                        System.err::println);
+        var config = ServerConfig.of(dir, builder -> {
+            builder.nodeName = "n1";
+            builder.nodeId = nodeId;
+            builder.address = "10.0.0.1";
+            builder.options = ServerConfig.Options.of(options -> options.electionTimeoutMillis = 300);
+            builder.acl = acl;
+        });
+        server = new Server(
+                config,
+                stateMachine -> start(config, stateMachine),
+                new EmptyMembership(),
+                Clock.SYSTEM,
+                System.err::println);
     }
 
     private Consensus start(ServerConfig config, StateMachine stateMachine) {
@@ -69,10 +63,10 @@ public final class SingleServer implements AutoCloseable {
     /** Creates a policy and a token that has it, and returns the token's secret. */
     public String createToken(String managementToken, String policy, String rules) {
         var client = new AgentTokenClient(server, () -> managementToken);
-        client.write(
-                ServerRoutes.find("PUT /v1/acl/policy"), Map.of("Name", policy, "Rules", rules));
+        client.write(ServerRoutes.find("PUT /v1/acl/policy"), Map.of("Name", policy, "Rules", rules));
         var token = Map.of("Policies", List.of(Map.of("Name", policy)));
-        return Json.tree(client.write(ServerRoutes.find("PUT /v1/acl/token"), token).body())
+        return Json.tree(client.write(ServerRoutes.find("PUT /v1/acl/token"), token)
+                        .body())
                 .path("SecretID")
                 .asText();
     }

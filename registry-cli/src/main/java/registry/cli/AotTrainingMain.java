@@ -3,8 +3,8 @@ package registry.cli;
 import registry.common.os.HostEnvironment;
 
 /**
- * The training run for the JVM's ahead-of-time (AOT) cache, which speeds up CLI startup. It runs
- * common commands in one JVM, and the JVM then writes the cache.
+ * The training run for the JVM's ahead-of-time (AOT) cache, which speeds up CLI startup. It runs common commands in one
+ * JVM, and the JVM then writes the cache.
  */
 final class AotTrainingMain {
     private AotTrainingMain() {}

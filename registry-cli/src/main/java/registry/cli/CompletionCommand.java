@@ -25,17 +25,14 @@ import registry.common.client.UrlQuery;
 import registry.common.os.TextFiles;
 
 /**
- * The {@code registry completion} command. The script for each shell delegates to {@code registry
- * completion -suggest}, so all shells offer the same completions. Service, node and key names are
- * fetched from the agent. These queries use the address, token and TLS settings of the command that
- * the user is typing.
+ * The {@code registry completion} command. The script for each shell delegates to {@code registry completion -suggest},
+ * so all shells offer the same completions. Service, node and key names are fetched from the agent. These queries use
+ * the address, token and TLS settings of the command that the user is typing.
  */
 final class CompletionCommand {
     private static final List<String> SHELLS = List.of("bash", "fish", "zsh");
 
-    /**
-     * The timeout for queries to the agent. It is short because the shell blocks during completion.
-     */
+    /** The timeout for queries to the agent. It is short because the shell blocks during completion. */
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(5);
 
     private final String command;
@@ -60,9 +57,8 @@ final class CompletionCommand {
     }
 
     /**
-     * Completes {@code COMP_LINE} up to the cursor at {@code COMP_POINT}, for the {@code complete
-     * -C} line that Consul installs. Suggests only commands and flags, because the shell would
-     * insert untrusted names without quoting them.
+     * Completes {@code COMP_LINE} up to the cursor at {@code COMP_POINT}, for the {@code complete -C} line that Consul
+     * installs. Suggests only commands and flags, because the shell would insert untrusted names without quoting them.
      */
     static void completeLine(CommandSpecs commands, Terminal terminal) {
         String line = terminal.variable("COMP_LINE");
@@ -70,17 +66,16 @@ final class CompletionCommand {
         if (cursor.matches("[0-9]{1,9}")) {
             line = line.substring(0, Math.min(line.length(), Integer.parseInt(cursor)));
         }
-        List<String> words = Stream.of(line.stripLeading().split("\\s+", -1)).skip(1).toList();
+        List<String> words =
+                Stream.of(line.stripLeading().split("\\s+", -1)).skip(1).toList();
         if (!words.isEmpty()) {
             suggest(commands, words, /* includesValues= */ false, terminal);
         }
     }
 
-    private static void suggest(
-            CommandSpecs commands, List<String> words, boolean includesValues, Terminal terminal) {
+    private static void suggest(CommandSpecs commands, List<String> words, boolean includesValues, Terminal terminal) {
         String current = words.getLast();
-        candidates(commands, words.subList(0, words.size() - 1), current, includesValues, terminal)
-                .stream()
+        candidates(commands, words.subList(0, words.size() - 1), current, includesValues, terminal).stream()
                 .filter(candidate -> candidate.startsWith(current))
                 // Omit names that contain control characters, because they cannot be passed to
                 // the shell unchanged.
@@ -95,18 +90,13 @@ final class CompletionCommand {
     }
 
     /**
-     * Returns the completion candidates for the current word, not yet filtered by its prefix. The
-     * result is empty if the preceding flags are invalid, or if the candidates come from the agent
-     * and the query fails.
+     * Returns the completion candidates for the current word, not yet filtered by its prefix. The result is empty if
+     * the preceding flags are invalid, or if the candidates come from the agent and the query fails.
      *
      * @param preceding the words between the program name and the current word
      */
     private static List<String> candidates(
-            CommandSpecs commands,
-            List<String> preceding,
-            String current,
-            boolean includesValues,
-            Terminal terminal) {
+            CommandSpecs commands, List<String> preceding, String current, boolean includesValues, Terminal terminal) {
         if (!preceding.isEmpty() && preceding.getFirst().equals("help")) {
             return commands.subcommands(String.join(" ", preceding.subList(1, preceding.size())));
         }
@@ -121,7 +111,9 @@ final class CompletionCommand {
             return current.startsWith("-") ? flagNames(flags, current).toList() : List.of();
         }
         try (var agent = new AgentConnection(flags, terminal)) {
-            return new CompletionCommand(command, flags, agent).complete(args, current).toList();
+            return new CompletionCommand(command, flags, agent)
+                    .complete(args, current)
+                    .toList();
         } catch (Flags.UsageException | CommandException | UncheckedIOException e) {
             return List.of();
         }
@@ -142,8 +134,7 @@ final class CompletionCommand {
             return flagNames(flags, current);
         }
         String flag = current.substring(0, equals);
-        return flagValues(flagName(flag), current.substring(equals + 1))
-                .map(value -> flag + "=" + value);
+        return flagValues(flagName(flag), current.substring(equals + 1)).map(value -> flag + "=" + value);
     }
 
     private static Stream<String> flagNames(Flags flags, String current) {
@@ -158,9 +149,7 @@ final class CompletionCommand {
     private Stream<String> flagValues(String flag, String prefix) {
         return switch (flag) {
             case "format" ->
-                    command.equals("snapshot save")
-                            ? Stream.of("consul", "registry")
-                            : Stream.of("json", "pretty");
+                command.equals("snapshot save") ? Stream.of("consul", "registry") : Stream.of("json", "pretty");
             case "service" -> command.equals("maint") ? localServiceIds() : serviceNames();
             case "id" -> command.equals("services deregister") ? localServiceIds() : Stream.empty();
             case "node", "near" -> nodeNames();
@@ -182,9 +171,7 @@ final class CompletionCommand {
     }
 
     private Stream<String> serviceNames() {
-        return query("/v1/catalog/services", new UrlQuery())
-                .propertyStream()
-                .map(Map.Entry::getKey);
+        return query("/v1/catalog/services", new UrlQuery()).propertyStream().map(Map.Entry::getKey);
     }
 
     private Stream<String> nodeNames() {
@@ -210,8 +197,8 @@ final class CompletionCommand {
     }
 
     /**
-     * Returns the keys that start with {@code prefix}. Each key is cut off after the first slash
-     * that follows the prefix, like a directory name.
+     * Returns the keys that start with {@code prefix}. Each key is cut off after the first slash that follows the
+     * prefix, like a directory name.
      */
     private Stream<String> keys(String prefix) {
         var parameters = new UrlQuery().add("keys", "").add("separator", "/");
@@ -219,18 +206,15 @@ final class CompletionCommand {
     }
 
     /**
-     * Sends a GET request and returns the parsed response. Returns Jackson's {@code MissingNode} if
-     * the agent responds with an error, or if the command being completed does not connect to an
-     * agent.
+     * Sends a GET request and returns the parsed response. Returns Jackson's {@code MissingNode} if the agent responds
+     * with an error, or if the command being completed does not connect to an agent.
      */
     private JsonNode query(String path, UrlQuery parameters) {
         if (!flags.names().contains("http-addr")) {
             return Json.mapper().missingNode();
         }
         // A stale read also works while the cluster has no leader.
-        Response response =
-                agent.send(
-                        "", "GET", path, parameters.add("stale", ""), new byte[0], QUERY_TIMEOUT);
+        Response response = agent.send("", "GET", path, parameters.add("stale", ""), new byte[0], QUERY_TIMEOUT);
         return response.isOk() ? Json.tree(response.body()) : Json.mapper().missingNode();
     }
 }

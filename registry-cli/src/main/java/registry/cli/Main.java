@@ -55,12 +55,11 @@ public final class Main {
     private static final Set<String> VERSION = Set.of("-v", "-version", "--version");
 
     /**
-     * The commands that also accept flags after their positional arguments. This is safe because
-     * their arguments cannot be mistaken for flags.
+     * The commands that also accept flags after their positional arguments. This is safe because their arguments cannot
+     * be mistaken for flags.
      */
-    private static final Pattern TRAILING_FLAG_COMMANDS =
-            Pattern.compile(
-                    "acl check|catalog .*|checks history|dismiss|kv get|members|services list|snapshot inspect|status|validate|why");
+    private static final Pattern TRAILING_FLAG_COMMANDS = Pattern.compile(
+            "acl check|catalog .*|checks history|dismiss|kv get|members|services list|snapshot inspect|status|validate|why");
 
     // These lists define the sections of the top-level help. All other commands are listed under
     // "Operate the cluster".
@@ -71,12 +70,11 @@ public final class Main {
     private static final List<String> COMPATIBILITY_COMMANDS =
             List.of("config", "connect", "exec", "intention", "login", "logout");
 
-    static final CommandSpecs COMMANDS =
-            new CommandSpecs(Main.class, "+agent").with("+settings", AgentFlags::options);
+    static final CommandSpecs COMMANDS = new CommandSpecs(Main.class, "+agent").with("+settings", AgentFlags::options);
 
     /**
-     * The implementation of a command. A command that returns normally exits with code 0. To report
-     * a failure, the command throws an exception.
+     * The implementation of a command. A command that returns normally exits with code 0. To report a failure, the
+     * command throws an exception.
      */
     interface Action {
         void run(Flags flags, Terminal terminal, AgentConnection agent)
@@ -119,12 +117,8 @@ public final class Main {
         ACTIONS.put("catalog nodes", CatalogCommands::listNodes);
         ACTIONS.put("catalog services", CatalogCommands::listServices);
         ACTIONS.put("checks history", HealthCommands::history);
-        ACTIONS.put(
-                "config list",
-                unsupportedFeature("kind", "Error listing config entries", "GET", "/v1/config/"));
-        ACTIONS.put(
-                "completion",
-                (flags, terminal, _) -> CompletionCommand.run(COMMANDS, flags, terminal));
+        ACTIONS.put("config list", unsupportedFeature("kind", "Error listing config entries", "GET", "/v1/config/"));
+        ACTIONS.put("completion", (flags, terminal, _) -> CompletionCommand.run(COMMANDS, flags, terminal));
         ACTIONS.put("debug", DebugCommand::run);
         ACTIONS.put("dismiss", HealthCommands::dismiss);
         ACTIONS.put("event", MemberCommands::event);
@@ -134,11 +128,7 @@ public final class Main {
         ACTIONS.put("info", LocalAgentCommands::info);
         ACTIONS.put(
                 "intention list",
-                unsupportedFeature(
-                        "",
-                        "Failed to retrieve the intentions list",
-                        "GET",
-                        "/v1/connect/intentions"));
+                unsupportedFeature("", "Failed to retrieve the intentions list", "GET", "/v1/connect/intentions"));
         ACTIONS.put("join", MemberCommands::join);
         ACTIONS.put("keygen", KeyringCommands::keygen);
         ACTIONS.put("keyring", KeyringCommands::run);
@@ -177,36 +167,34 @@ public final class Main {
         ACTIONS.put("tls ca create", tls::createCa);
         ACTIONS.put("tls cert create", tls::issue);
         ACTIONS.put(
-                "validate",
-                (flags, terminal, _) ->
-                        OfflineCommands.validate(flags, terminal, COMMANDS.flags("agent")));
+                "validate", (flags, terminal, _) -> OfflineCommands.validate(flags, terminal, COMMANDS.flags("agent")));
         ACTIONS.put("version", OfflineCommands::version);
         ACTIONS.put("watch", WatchCommand::run);
         ACTIONS.put("why", HealthCommands::why);
     }
 
     /**
-     * Returns the action for a command whose Consul feature is not supported. The action still
-     * sends the command's API request, so that the user sees the agent's error. If the request
-     * succeeds, the action prints the returned entries.
+     * Returns the action for a command whose Consul feature is not supported. The action still sends the command's API
+     * request, so that the user sees the agent's error. If the request succeeds, the action prints the returned
+     * entries.
      *
      * @param required the name of a required flag, or "" if there is none
-     * @param path the API path. If it ends with a slash, the value of the required flag is
-     *     appended.
+     * @param path the API path. If it ends with a slash, the value of the required flag is appended.
      */
-    private static Action unsupportedFeature(
-            String required, String errorPrefix, String method, String path) {
+    private static Action unsupportedFeature(String required, String errorPrefix, String method, String path) {
         return (flags, terminal, agent) -> {
             String value = flags.get(required);
             if (!required.isEmpty() && value.isEmpty()) {
                 throw new CommandException("Missing required '-%s' flag".formatted(required));
             }
             String target = path.endsWith("/") ? UrlQuery.path(path, value) : path;
-            byte[] body = agent.call(errorPrefix, method, target, new UrlQuery()).body();
+            byte[] body =
+                    agent.call(errorPrefix, method, target, new UrlQuery()).body();
             if (body.length > 0 && flags.isJson()) {
                 terminal.printJson(Json.tree(body));
             } else if (body.length > 0) {
-                Json.tree(body).forEach(entry -> terminal.println(entry.path("Name").asText()));
+                Json.tree(body)
+                        .forEach(entry -> terminal.println(entry.path("Name").asText()));
             }
         };
     }
@@ -217,8 +205,8 @@ public final class Main {
     /**
      * Creates the CLI.
      *
-     * @param program the name shown in help texts. It is "consul" if the CLI was invoked through a
-     *     symlink with that name.
+     * @param program the name shown in help texts. It is "consul" if the CLI was invoked through a symlink with that
+     *     name.
      */
     Main(Terminal terminal, String program) {
         this.terminal = terminal;
@@ -242,25 +230,19 @@ public final class Main {
         return args.length > 0 && args[0].equals("agent");
     }
 
-    /**
-     * Runs a command using this process's standard streams and environment, and returns the exit
-     * code.
-     */
+    /** Runs a command using this process's standard streams and environment, and returns the exit code. */
     static int run(String[] args) {
         // The agent must not read its environment yet; see HostEnvironment.startProcessesByForking.
         Map<String, String> environment = isAgent(args) ? Map.of() : System.getenv();
         // The launcher script sets these properties.
-        var terminal =
-                new Terminal(
-                        System.in,
-                        System.out,
-                        System.err,
-                        environment,
-                        Boolean.getBoolean("registry.stdout.tty"),
-                        Boolean.getBoolean("registry.stderr.tty"));
-        int code =
-                new Main(terminal, System.getProperty("registry.command", "registry"))
-                        .run(List.of(args));
+        var terminal = new Terminal(
+                System.in,
+                System.out,
+                System.err,
+                environment,
+                Boolean.getBoolean("registry.stdout.tty"),
+                Boolean.getBoolean("registry.stderr.tty"));
+        int code = new Main(terminal, System.getProperty("registry.command", "registry")).run(List.of(args));
         System.out.flush();
         return code;
     }
@@ -278,9 +260,8 @@ public final class Main {
             return run("version", List.of());
         }
         if (first.matches("--?autocomplete-(un)?install")) {
-            terminal.printError(
-                    "Warning: %s has no effect: to set up completion, see \"%s completion -h\"."
-                            .formatted(first, program));
+            terminal.printError("Warning: %s has no effect: to set up completion, see \"%s completion -h\"."
+                    .formatted(first, program));
             return 0;
         }
         if (first.startsWith("-")) {
@@ -313,21 +294,21 @@ public final class Main {
     }
 
     /**
-     * Prints the help of the command that the arguments name, or else the general help. The entry
-     * point of Consul's image uses the difference to recognize subcommands.
+     * Prints the help of the command that the arguments name, or else the general help. The entry point of Consul's
+     * image uses the difference to recognize subcommands.
      */
     private int printHelp(List<String> args) {
-        List<String> path =
-                COMMANDS.commandPath(args.stream().filter(arg -> !HELP.contains(arg)).toList());
-        terminal.println(
-                path.isEmpty() ? usage() : COMMANDS.usage(program, String.join(" ", path)));
+        List<String> path = COMMANDS.commandPath(
+                args.stream().filter(arg -> !HELP.contains(arg)).toList());
+        terminal.println(path.isEmpty() ? usage() : COMMANDS.usage(program, String.join(" ", path)));
         return 0;
     }
 
     private int runGroup(String group, List<String> args) {
         String first = args.isEmpty() ? "" : args.getFirst();
         if (HELP.contains(first)) {
-            return printHelp(Stream.concat(Stream.of(group.split(" ")), args.stream()).toList());
+            return printHelp(
+                    Stream.concat(Stream.of(group.split(" ")), args.stream()).toList());
         }
         // For a group that exists only for Consul compatibility, print the full help. It explains
         // why the subcommand is unavailable.
@@ -335,9 +316,7 @@ public final class Main {
             terminal.printError(COMMANDS.usage(program, group));
         } else {
             terminal.printError(
-                    COMMANDS.usageLine(program, group)
-                            + "\n"
-                            + COMMANDS.unknownCommand(program, group, first));
+                    COMMANDS.usageLine(program, group) + "\n" + COMMANDS.unknownCommand(program, group, first));
         }
         return 1;
     }
@@ -369,23 +348,19 @@ public final class Main {
             switch (e.usage()) {
                 case NOT_SHOWN -> {}
                 case WITH_MESSAGE ->
-                        terminal.printError(
-                                e.text().isEmpty()
-                                        ? COMMANDS.usage(program, name)
-                                        : "\n" + COMMANDS.shortUsage(program, name));
+                    terminal.printError(
+                            e.text().isEmpty()
+                                    ? COMMANDS.usage(program, name)
+                                    : "\n" + COMMANDS.shortUsage(program, name));
                 case ON_STANDARD_OUTPUT -> terminal.println(COMMANDS.shortUsage(program, name));
             }
             return e.code();
-        } catch (IOException
-                | ConfigException
-                | GeneralSecurityException
-                | InvalidPathException e) {
+        } catch (IOException | ConfigException | GeneralSecurityException | InvalidPathException e) {
             terminal.printError("Error: " + DurableFiles.explain(e));
             return 1;
         } catch (OutOfMemoryError e) {
-            terminal.printError(
-                    "Error: this command ran out of memory. If you ran a query, narrow it, for "
-                            + "example with a longer prefix or a filter.");
+            terminal.printError("Error: this command ran out of memory. If you ran a query, narrow it, for "
+                    + "example with a longer prefix or a filter.");
             return 1;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -398,9 +373,7 @@ public final class Main {
             // A value may start with a dash, but "kv put KEY -token=SECRET" must not store a token.
             return Flags.Trailing.KNOWN;
         }
-        return TRAILING_FLAG_COMMANDS.matcher(command).matches()
-                ? Flags.Trailing.ALL
-                : Flags.Trailing.NONE;
+        return TRAILING_FLAG_COMMANDS.matcher(command).matches() ? Flags.Trailing.ALL : Flags.Trailing.NONE;
     }
 
     private String usageLine() {
@@ -409,12 +382,10 @@ public final class Main {
 
     /** Returns the top-level commands by section title, with the most common commands first. */
     static Map<String, List<String>> sections() {
-        List<String> operatorCommands =
-                COMMANDS.subcommands("").stream()
-                        .filter(name ->
-                                Stream.of(INSPECT_COMMANDS, DATA_COMMANDS, COMPATIBILITY_COMMANDS)
-                                        .noneMatch(section -> section.contains(name)))
-                        .toList();
+        List<String> operatorCommands = COMMANDS.subcommands("").stream()
+                .filter(name -> Stream.of(INSPECT_COMMANDS, DATA_COMMANDS, COMPATIBILITY_COMMANDS)
+                        .noneMatch(section -> section.contains(name)))
+                .toList();
         var sections = new LinkedHashMap<String, List<String>>();
         sections.put("Inspect the cluster", INSPECT_COMMANDS);
         sections.put("Work with services and data", DATA_COMMANDS);
@@ -428,8 +399,7 @@ public final class Main {
         sections().forEach((title, names) -> commands.append(section(title + ":", names)));
         return usageLine()
                 + commands
-                + "\n\nRun \"%s <command> -h\" for the options and examples of a command."
-                        .formatted(program);
+                + "\n\nRun \"%s <command> -h\" for the options and examples of a command.".formatted(program);
     }
 
     private static String section(String title, List<String> names) {

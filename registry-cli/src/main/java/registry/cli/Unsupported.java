@@ -17,23 +17,21 @@ final class Unsupported {
     private static final String ENTERPRISE = "it belongs to Consul Enterprise";
 
     /** The reason for each command or group that {@code commands.txt} does not list. */
-    private static final Map<String, String> COMMANDS =
-            Map.ofEntries(
-                    Map.entry("license", ENTERPRISE),
-                    Map.entry("namespace", ENTERPRISE),
-                    Map.entry("operator area", ENTERPRISE),
-                    Map.entry("operator utilization", ENTERPRISE),
-                    Map.entry("partition", ENTERPRISE),
-                    Map.entry("peering", NO_PEERING),
-                    Map.entry("resource", NO_MESH),
-                    Map.entry("rtt", "there are no network coordinates"),
-                    Map.entry("services export", NO_PEERING),
-                    Map.entry("services exported-services", NO_PEERING),
-                    Map.entry(
-                            "snapshot agent",
-                            "run \"snapshot save FILE\" from cron, or set snapshot_agent in the server configuration"),
-                    Map.entry(
-                            "troubleshoot", "to diagnose problems in the cluster, run \"status\""));
+    private static final Map<String, String> COMMANDS = Map.ofEntries(
+            Map.entry("license", ENTERPRISE),
+            Map.entry("namespace", ENTERPRISE),
+            Map.entry("operator area", ENTERPRISE),
+            Map.entry("operator utilization", ENTERPRISE),
+            Map.entry("partition", ENTERPRISE),
+            Map.entry("peering", NO_PEERING),
+            Map.entry("resource", NO_MESH),
+            Map.entry("rtt", "there are no network coordinates"),
+            Map.entry("services export", NO_PEERING),
+            Map.entry("services exported-services", NO_PEERING),
+            Map.entry(
+                    "snapshot agent",
+                    "run \"snapshot save FILE\" from cron, or set snapshot_agent in the server configuration"),
+            Map.entry("troubleshoot", "to diagnose problems in the cluster, run \"status\""));
 
     private Unsupported() {}
 
@@ -43,8 +41,7 @@ final class Unsupported {
         return COMMANDS.entrySet().stream()
                 .filter(command -> line.startsWith(command.getKey() + " "))
                 .map(command ->
-                        "The \"%s\" command is not supported: %s."
-                                .formatted(command.getKey(), command.getValue()))
+                        "The \"%s\" command is not supported: %s.".formatted(command.getKey(), command.getValue()))
                 .findFirst();
     }
 
@@ -59,13 +56,11 @@ final class Unsupported {
             boolean isOff = flags.takesValue(name) ? flags.get(name).isEmpty() : !flags.isOn(name);
             if (description.startsWith(REJECTED_PREFIX) && !isOff) {
                 throw new CommandException(
-                        "-%s is not supported: %s"
-                                .formatted(name, description.substring(REJECTED_PREFIX.length())));
+                        "-%s is not supported: %s".formatted(name, description.substring(REJECTED_PREFIX.length())));
             }
             if (description.startsWith(IGNORED_PREFIX)) {
-                terminal.printError(
-                        "Warning: -%s has no effect: %s"
-                                .formatted(name, description.substring(IGNORED_PREFIX.length())));
+                terminal.printError("Warning: -%s has no effect: %s"
+                        .formatted(name, description.substring(IGNORED_PREFIX.length())));
             }
         }
     }

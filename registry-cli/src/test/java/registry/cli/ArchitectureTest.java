@@ -19,15 +19,13 @@ class ArchitectureTest {
             slices().matching("registry.(**)").should().beFreeOfCycles();
 
     @ArchTest
-    static final ArchRule doesNotDependOnAgentLibraries =
-            classes()
-                    .should()
-                    .onlyDependOnClassesThat(
-                            resideInAnyPackage(
-                                    "java..",
-                                    "javax..",
-                                    "registry..",
-                                    "com.fasterxml.jackson..",
-                                    "com.sun.net.httpserver..",
-                                    "org.jspecify.."));
+    static final ArchRule doesNotDependOnAgentLibraries = classes()
+            .should()
+            .onlyDependOnClassesThat(resideInAnyPackage(
+                    "java..",
+                    "javax..",
+                    "registry..",
+                    "com.fasterxml.jackson..",
+                    "com.sun.net.httpserver..",
+                    "org.jspecify.."));
 }

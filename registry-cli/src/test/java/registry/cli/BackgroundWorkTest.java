@@ -24,235 +24,226 @@ import registry.common.task.Clock;
 import registry.common.task.Loop;
 
 /**
- * Keeps background work on {@link Loop} and time on {@link Clock}, in this module and in all
- * modules that it depends on. See {@code docs/internals/concurrency.md}. The module
- * registry-haproxy has its own rules.
+ * Keeps background work on {@link Loop} and time on {@link Clock}, in this module and in all modules that it depends
+ * on. See {@code docs/internals/concurrency.md}. The module registry-haproxy has its own rules.
  */
 @ArchTag("verify")
 @AnalyzeClasses(packages = "registry", importOptions = ImportOption.DoNotIncludeTests.class)
 class BackgroundWorkTest {
-    private static final String STARTS_PLATFORM_THREAD =
-            "Thread\\.(ofPlatform|<init>)|Timer\\.<init>|ForkJoinPool\\..*"
-                    + "|\\w*ThreadPoolExecutor\\.<init>|Executors\\.new(?!Virtual).*";
+    private static final String STARTS_PLATFORM_THREAD = "Thread\\.(ofPlatform|<init>)|Timer\\.<init>|ForkJoinPool\\..*"
+            + "|\\w*ThreadPoolExecutor\\.<init>|Executors\\.new(?!Virtual).*";
     private static final String STARTS_VIRTUAL_THREAD =
             "Thread\\.(ofVirtual|startVirtualThread)|Executors\\.newVirtual.*";
     private static final String USES_SYSTEM_TIME =
             "System\\.(nanoTime|currentTimeMillis)|(Instant|\\w+DateTime)\\.now|(InstantSource|Clock)\\.system.*"
                     + "|(Thread|TimeUnit)\\.sleep|LockSupport\\.parkNanos";
 
-    private static final Set<String> PLATFORM_THREAD_OWNERS =
-            Set.of(
-                    // Thread pools
-                    "SystemClock",
-                    "DiskIo",
-                    "AsyncLogStream",
-                    "ExpensiveWork",
-                    "GceSource",
-                    "TcpDialer",
-                    "SystemResolver",
-                    // Listeners and timers that must run while all carrier threads are busy
-                    "AuthenticatingServerSocket",
-                    "Connections",
-                    "DnsServer",
-                    "FairScheduler",
-                    "GossipEventLoop",
-                    "GossipMembership",
-                    "GossipUdp",
-                    "Transport",
-                    // The output of commands, which may be endless
-                    "DockerCheck",
-                    "OutputTail",
-                    // The input of a command, which may never read it
-                    "ScriptWatchHandler",
-                    // A lookup that may hang, and that its caller abandons after a timeout
-                    "AutoJoinEntry",
-                    // The threads that JRaft needs
-                    "JraftNode",
-                    "JraftOptions",
-                    "RaftConnections",
-                    "SnapshotDownloader",
-                    // The terminal, signals and standard input
-                    "GracefulShutdown",
-                    "Progress",
-                    "TestClusterCommand",
-                    "TestCommandReader");
+    private static final Set<String> PLATFORM_THREAD_OWNERS = Set.of(
+            // Thread pools
+            "SystemClock",
+            "DiskIo",
+            "AsyncLogStream",
+            "ExpensiveWork",
+            "GceSource",
+            "TcpDialer",
+            "SystemResolver",
+            // Listeners and timers that must run while all carrier threads are busy
+            "AuthenticatingServerSocket",
+            "Connections",
+            "DnsServer",
+            "FairScheduler",
+            "GossipEventLoop",
+            "GossipMembership",
+            "GossipUdp",
+            "Transport",
+            // The output of commands, which may be endless
+            "DockerCheck",
+            "OutputTail",
+            // The input of a command, which may never read it
+            "ScriptWatchHandler",
+            // A lookup that may hang, and that its caller abandons after a timeout
+            "AutoJoinEntry",
+            // The threads that JRaft needs
+            "JraftNode",
+            "JraftOptions",
+            "RaftConnections",
+            "SnapshotDownloader",
+            // The terminal, signals and standard input
+            "GracefulShutdown",
+            "Progress",
+            "TestClusterCommand",
+            "TestCommandReader");
 
-    private static final Set<String> VIRTUAL_THREAD_OWNERS =
-            Set.of(
-                    "SystemClock",
-                    // Requests
-                    "BlockingQueries",
-                    "ControlApi",
-                    "DatacenterFailoverClient",
-                    "DnsServer",
-                    "GceSource",
-                    "HttpApi",
-                    "JraftNode",
-                    "RpcServer",
-                    "ServerClient",
-                    "ThrottledBody",
-                    // Checks and watches
-                    "AclCache",
-                    "AgentCache",
-                    "CheckScheduler",
-                    "LockCommand",
-                    "LockSession",
-                    "OutboundRequest",
-                    "TcpDialer",
-                    "WatchRunner",
-                    // Connections
-                    "AuthenticatingServerSocket",
-                    "GossipSocket",
-                    "GossipSockets",
-                    "GossipTcp",
-                    "PeerDialer",
-                    "RpcProtocols",
-                    "ServerStatusPoller",
-                    "TlsSelfTest",
-                    "Transport");
+    private static final Set<String> VIRTUAL_THREAD_OWNERS = Set.of(
+            "SystemClock",
+            // Requests
+            "BlockingQueries",
+            "ControlApi",
+            "DatacenterFailoverClient",
+            "DnsServer",
+            "GceSource",
+            "HttpApi",
+            "JraftNode",
+            "RpcServer",
+            "ServerClient",
+            "ThrottledBody",
+            // Checks and watches
+            "AclCache",
+            "AgentCache",
+            "CheckScheduler",
+            "LockCommand",
+            "LockSession",
+            "OutboundRequest",
+            "TcpDialer",
+            "WatchRunner",
+            // Connections
+            "AuthenticatingServerSocket",
+            "GossipSocket",
+            "GossipSockets",
+            "GossipTcp",
+            "PeerDialer",
+            "RpcProtocols",
+            "ServerStatusPoller",
+            "TlsSelfTest",
+            "Transport");
 
     /** The classes that read the system clock or select it. Pass a {@link Clock} to a new class. */
-    private static final Set<String> SYSTEM_CLOCK_USERS =
-            Set.of(
-                    // The clock itself
-                    "Loop",
-                    "SystemClock",
-                    // Classes that choose the clock for their components
-                    "Agent",
-                    "AgentLog",
-                    "ClusterComponents",
-                    "DnsCatalogCache",
-                    "ForwardingHandler",
-                    "HealthWatch",
-                    "HeapMonitor",
-                    "LockCommand",
-                    "Metrics",
-                    "WatchLoop",
-                    "WatchRunner",
-                    // Loops whose rules are in other classes, which receive the time
-                    "ClusterBinding",
-                    "ClusterDriver",
-                    "GossipEventLoop",
-                    "GossipMembership",
-                    "HostMonitor",
-                    "KeyringManager",
-                    "NoteStore",
-                    "StatsdReporter",
-                    "SystemdStatus",
-                    // RPC, which shares its deadlines with its sockets
-                    "AuthenticatingServerSocket",
-                    "Connections",
-                    "PeerConnection",
-                    "RemoteDatacenterClient",
-                    "RemoteServer",
-                    "RetryingServerClient",
-                    "RpcClient",
-                    "ServerRequest",
-                    "Transport",
-                    "WanDirectory",
-                    // Other deadlines of sockets, processes and blocked threads
-                    "BlockingQueries",
-                    "BodyReader",
-                    "BoundedSocket",
-                    "CheckScheduler",
-                    "ClientQuota",
-                    "ConsulMigration",
-                    "DatabaseRecovery",
-                    "DnsServer",
-                    "HttpApi",
-                    "HttpCheck",
-                    "HttpWatchHandler",
-                    "LocalStateWatcher",
-                    "OutboundRequest",
-                    "RegistryClient",
-                    "RootHandler",
-                    "SnapshotEndpoint",
-                    "Survivors",
-                    "SystemdNotifier",
-                    "TcpDialer",
-                    "ThrottledBody",
-                    "UdpCheck",
-                    "UdpSockets",
-                    "WriteBehindBuffer",
-                    // Raft, which shares the system clock with JRaft
-                    "HardState",
-                    "JraftNode",
-                    "JraftStateMachine",
-                    "Proposal",
-                    "RaftTimers",
-                    "StateAge",
-                    // Metrics, and limits on CPU time, disk latency and log volume
-                    "AclDenials",
-                    "Dispatcher",
-                    "DnsQueryHandler",
-                    "FairEndPoint",
-                    "FairScheduler",
-                    "Filter",
-                    "Http2Backlog",
-                    "LogRateLimiter",
-                    "MeteredServerClient",
-                    "NodeStore",
-                    "RoundRobinQueue",
-                    "Series",
-                    // Certificates, which the JDK validates against the system clock
-                    "CertificateExpiryReporter",
-                    "ClientTls",
-                    "HttpsCertificates",
-                    "TlsCheck",
-                    "TlsFiles",
-                    "TransportTls",
-                    // Timestamps
-                    "AuthoritativeAnswers",
-                    "ConsulExport",
-                    "DataDirectory",
-                    "HostInfo",
-                    "LogStreamBuffer",
-                    "RaftLogReplayer",
-                    "RaftStorage",
-                    "RegistrationValidator",
-                    "RetryJoin",
-                    // Commands and the test cluster
-                    "AclCommands",
-                    "Deadline",
-                    "DebugCommand",
-                    "DropList",
-                    "HealthCommands",
-                    "LoggedProcess",
-                    "Progress",
-                    "SnapshotCommands",
-                    "TestClusterCommand");
+    private static final Set<String> SYSTEM_CLOCK_USERS = Set.of(
+            // The clock itself
+            "Loop",
+            "SystemClock",
+            // Classes that choose the clock for their components
+            "Agent",
+            "AgentLog",
+            "ClusterComponents",
+            "DnsCatalogCache",
+            "ForwardingHandler",
+            "HealthWatch",
+            "HeapMonitor",
+            "LockCommand",
+            "Metrics",
+            "WatchLoop",
+            "WatchRunner",
+            // Loops whose rules are in other classes, which receive the time
+            "ClusterBinding",
+            "ClusterDriver",
+            "GossipEventLoop",
+            "GossipMembership",
+            "HostMonitor",
+            "KeyringManager",
+            "NoteStore",
+            "StatsdReporter",
+            "SystemdStatus",
+            // RPC, which shares its deadlines with its sockets
+            "AuthenticatingServerSocket",
+            "Connections",
+            "PeerConnection",
+            "RemoteDatacenterClient",
+            "RemoteServer",
+            "RetryingServerClient",
+            "RpcClient",
+            "ServerRequest",
+            "Transport",
+            "WanDirectory",
+            // Other deadlines of sockets, processes and blocked threads
+            "BlockingQueries",
+            "BodyReader",
+            "BoundedSocket",
+            "CheckScheduler",
+            "ClientQuota",
+            "ConsulMigration",
+            "DatabaseRecovery",
+            "DnsServer",
+            "HttpApi",
+            "HttpCheck",
+            "HttpWatchHandler",
+            "LocalStateWatcher",
+            "OutboundRequest",
+            "RegistryClient",
+            "RootHandler",
+            "SnapshotEndpoint",
+            "Survivors",
+            "SystemdNotifier",
+            "TcpDialer",
+            "ThrottledBody",
+            "UdpCheck",
+            "UdpSockets",
+            "WriteBehindBuffer",
+            // Raft, which shares the system clock with JRaft
+            "HardState",
+            "JraftNode",
+            "JraftStateMachine",
+            "Proposal",
+            "RaftTimers",
+            "StateAge",
+            // Metrics, and limits on CPU time, disk latency and log volume
+            "AclDenials",
+            "Dispatcher",
+            "DnsQueryHandler",
+            "FairEndPoint",
+            "FairScheduler",
+            "Filter",
+            "Http2Backlog",
+            "LogRateLimiter",
+            "MeteredServerClient",
+            "NodeStore",
+            "RoundRobinQueue",
+            "Series",
+            // Certificates, which the JDK validates against the system clock
+            "CertificateExpiryReporter",
+            "ClientTls",
+            "HttpsCertificates",
+            "TlsCheck",
+            "TlsFiles",
+            "TransportTls",
+            // Timestamps
+            "AuthoritativeAnswers",
+            "ConsulExport",
+            "DataDirectory",
+            "HostInfo",
+            "LogStreamBuffer",
+            "RaftLogReplayer",
+            "RaftStorage",
+            "RegistrationValidator",
+            "RetryJoin",
+            // Commands and the test cluster
+            "AclCommands",
+            "Deadline",
+            "DebugCommand",
+            "DropList",
+            "HealthCommands",
+            "LoggedProcess",
+            "Progress",
+            "SnapshotCommands",
+            "TestClusterCommand");
 
     @ArchTest
-    static final ArchRule onlyListedClassesStartPlatformThreads =
-            noClasses()
-                    .that(areNotIn(PLATFORM_THREAD_OWNERS))
-                    .should()
-                    .accessTargetWhere(isJdkMember(STARTS_PLATFORM_THREAD))
-                    .because("background work runs on a Loop");
+    static final ArchRule onlyListedClassesStartPlatformThreads = noClasses()
+            .that(areNotIn(PLATFORM_THREAD_OWNERS))
+            .should()
+            .accessTargetWhere(isJdkMember(STARTS_PLATFORM_THREAD))
+            .because("background work runs on a Loop");
 
     @ArchTest
-    static final ArchRule onlyListedClassesStartVirtualThreads =
-            noClasses()
-                    .that(areNotIn(VIRTUAL_THREAD_OWNERS))
-                    .should()
-                    .accessTargetWhere(isJdkMember(STARTS_VIRTUAL_THREAD))
-                    .because("background work runs on a Loop");
+    static final ArchRule onlyListedClassesStartVirtualThreads = noClasses()
+            .that(areNotIn(VIRTUAL_THREAD_OWNERS))
+            .should()
+            .accessTargetWhere(isJdkMember(STARTS_VIRTUAL_THREAD))
+            .because("background work runs on a Loop");
 
     /** The listed classes check their condition directly before they park, or park only briefly. */
     @ArchTest
-    static final ArchRule onlyListedClassesUnparkThreads =
-            noClasses()
-                    .that(areNotIn(Set.of("Connections", "FairScheduler", "GossipEventLoop")))
-                    .should()
-                    .accessTargetWhere(isJdkMember("LockSupport\\.unpark"))
-                    .because("any other wait of the thread would consume the wakeup");
+    static final ArchRule onlyListedClassesUnparkThreads = noClasses()
+            .that(areNotIn(Set.of("Connections", "FairScheduler", "GossipEventLoop")))
+            .should()
+            .accessTargetWhere(isJdkMember("LockSupport\\.unpark"))
+            .because("any other wait of the thread would consume the wakeup");
 
     @ArchTest
     static void exactlyTheListedClassesUseSystemClock(JavaClasses classes) {
-        Set<String> users =
-                systemClockAccesses(classes)
-                        .map(access -> topLevelName(access.getOriginOwner()))
-                        .collect(Collectors.toSet());
+        Set<String> users = systemClockAccesses(classes)
+                .map(access -> topLevelName(access.getOriginOwner()))
+                .collect(Collectors.toSet());
 
         assertThat(users).containsExactlyInAnyOrderElementsOf(SYSTEM_CLOCK_USERS);
     }
@@ -260,22 +251,17 @@ class BackgroundWorkTest {
     /** Such a class may select the system clock only to create an instance of itself. */
     @ArchTest
     static void classThatIsGivenClockUsesNoOtherOne(JavaClasses classes) {
-        Set<String> given =
-                classes.stream()
-                        .filter(type ->
-                                type.getConstructors().stream()
-                                        .anyMatch(BackgroundWorkTest::takesClock))
-                        .map(BackgroundWorkTest::topLevelName)
-                        .collect(Collectors.toSet());
+        Set<String> given = classes.stream()
+                .filter(type -> type.getConstructors().stream().anyMatch(BackgroundWorkTest::takesClock))
+                .map(BackgroundWorkTest::topLevelName)
+                .collect(Collectors.toSet());
         assertThat(given).contains("AgentCache", "LeaderLoop", "LocalState");
         // These two measure durations: a real wait for a thread, and a latency for a metric.
         given.removeAll(Set.of("Loop", "Series"));
 
-        assertThat(
-                        systemClockAccesses(classes)
-                                .filter(access ->
-                                        given.contains(topLevelName(access.getOriginOwner())))
-                                .filter(access -> !isDefaultClock(access)))
+        assertThat(systemClockAccesses(classes)
+                        .filter(access -> given.contains(topLevelName(access.getOriginOwner())))
+                        .filter(access -> !isDefaultClock(access)))
                 .isEmpty();
     }
 
@@ -288,8 +274,7 @@ class BackgroundWorkTest {
     }
 
     private static boolean isClockConstant(JavaAccess<?> access) {
-        return access instanceof JavaFieldAccess
-                && access.getTargetOwner().isEquivalentTo(Clock.class);
+        return access instanceof JavaFieldAccess && access.getTargetOwner().isEquivalentTo(Clock.class);
     }
 
     private static boolean isDefaultClock(JavaAccess<?> access) {
@@ -301,8 +286,7 @@ class BackgroundWorkTest {
     }
 
     private static boolean takesClock(JavaCodeUnit code) {
-        return code.getRawParameterTypes().stream()
-                .anyMatch(type -> type.isEquivalentTo(Clock.class));
+        return code.getRawParameterTypes().stream().anyMatch(type -> type.isEquivalentTo(Clock.class));
     }
 
     private static DescribedPredicate<JavaClass> areNotIn(Set<String> names) {
@@ -310,17 +294,14 @@ class BackgroundWorkTest {
     }
 
     private static String topLevelName(JavaClass type) {
-        return type.getEnclosingClass()
-                .map(BackgroundWorkTest::topLevelName)
-                .orElse(type.getSimpleName());
+        return type.getEnclosingClass().map(BackgroundWorkTest::topLevelName).orElse(type.getSimpleName());
     }
 
     private static DescribedPredicate<JavaAccess<?>> isJdkMember(String regex) {
         var pattern = Pattern.compile("java\\.[a-z.]+(" + regex + ")");
         return describe(
                 "the target is " + regex,
-                access ->
-                        pattern.matcher(access.getTargetOwner().getName() + "." + access.getName())
-                                .matches());
+                access -> pattern.matcher(access.getTargetOwner().getName() + "." + access.getName())
+                        .matches());
     }
 }

@@ -91,17 +91,14 @@ public final class CommandLine implements AutoCloseable {
     }
 
     /**
-     * Returns the recorded requests in the form {@code METHOD path?query}. If a request has a body,
-     * a space and the body are appended.
+     * Returns the recorded requests in the form {@code METHOD path?query}. If a request has a body, a space and the
+     * body are appended.
      */
     public List<String> requests() {
         return List.copyOf(requests);
     }
 
-    /**
-     * Returns the value of a header in the last request, or "" if that request did not include the
-     * header.
-     */
+    /** Returns the value of a header in the last request, or "" if that request did not include the header. */
     String header(String name) {
         return headers.getOrDefault(name, "");
     }
@@ -116,16 +113,12 @@ public final class CommandLine implements AutoCloseable {
         String body = new String(exchange.getRequestBody().readAllBytes(), StandardCharsets.UTF_8);
         requests.add(body.isEmpty() ? request : request + " " + body);
         headers.clear();
-        exchange.getRequestHeaders()
-                .forEach((name, values) -> headers.put(name, values.getFirst()));
+        exchange.getRequestHeaders().forEach((name, values) -> headers.put(name, values.getFirst()));
         if (!awaitedError.isEmpty()) {
             await().until(() -> err.toString(StandardCharsets.UTF_8).contains(awaitedError));
         }
-        StubResponse response =
-                responses.getOrDefault(
-                        request,
-                        new StubResponse(
-                                404, ("unexpected " + request).getBytes(StandardCharsets.UTF_8)));
+        StubResponse response = responses.getOrDefault(
+                request, new StubResponse(404, ("unexpected " + request).getBytes(StandardCharsets.UTF_8)));
         byte[] bytes = response.body();
         exchange.getResponseHeaders().add("X-Consul-Index", "7");
         // A real agent responds with "Connection: close" when the client sends that header. The
@@ -147,17 +140,15 @@ public final class CommandLine implements AutoCloseable {
     Result runWith(InputStream input, String... args) {
         out.reset();
         err.reset();
-        var terminal =
-                new Terminal(
-                        input,
-                        new PrintStream(out, true, StandardCharsets.UTF_8),
-                        new PrintStream(err, true, StandardCharsets.UTF_8),
-                        environment,
-                        isOutTty,
-                        isErrTty);
+        var terminal = new Terminal(
+                input,
+                new PrintStream(out, true, StandardCharsets.UTF_8),
+                new PrintStream(err, true, StandardCharsets.UTF_8),
+                environment,
+                isOutTty,
+                isErrTty);
         int code = new Main(terminal, "consul").run(List.of(args));
-        return new Result(
-                code, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
+        return new Result(code, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
     }
 
     @Override

@@ -10,11 +10,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Tests the suggestions that the CLI returns for shell completion. TerminalIT tests the completion
- * scripts in real shells.
+ * Tests the suggestions that the CLI returns for shell completion. TerminalIT tests the completion scripts in real
+ * shells.
  */
 class CompletionCommandTest {
-    @AutoClose private CommandLine line;
+    @AutoClose
+    private CommandLine line;
 
     @BeforeEach
     void start() throws IOException {
@@ -35,10 +36,7 @@ class CompletionCommandTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     k | keygen keyring kv
                     operator raft li | list-peers
                     help kv g | get
@@ -67,10 +65,7 @@ class CompletionCommandTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     consul k | '' | keygen keyring kv
                     /usr/bin/consul  operator raft li | 99 | list-peers
                     'consul tls ' | 11 | ca cert

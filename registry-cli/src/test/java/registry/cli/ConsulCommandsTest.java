@@ -23,11 +23,13 @@ class ConsulCommandsTest {
             "http-addr= token= token-file= ca-file= ca-path= client-cert= client-key= tls-server-name=";
     private static final String ID = "166423ba-beff-2100-7671-580838a3ad2e";
     private static final String DNS = "{'TemplateName':'builtin/dns'}";
-    private static final String WEB =
-            "{'TemplateName':'builtin/service','TemplateVariables':{'Name':'web'}}";
+    private static final String WEB = "{'TemplateName':'builtin/service','TemplateVariables':{'Name':'web'}}";
 
-    @AutoClose private CommandLine line;
-    @TempDir private Path directory;
+    @AutoClose
+    private CommandLine line;
+
+    @TempDir
+    private Path directory;
 
     @BeforeEach
     void start() throws IOException {
@@ -36,11 +38,10 @@ class ConsulCommandsTest {
 
     @Test
     void everyCommandAndFlagIsDefinedOrReportedAsUnsupported() {
-        List<String> commands =
-                TextFiles.resource(getClass(), "consul-1.22-commands.txt")
-                        .lines()
-                        .filter(each -> !each.startsWith("#"))
-                        .toList();
+        List<String> commands = TextFiles.resource(getClass(), "consul-1.22-commands.txt")
+                .lines()
+                .filter(each -> !each.startsWith("#"))
+                .toList();
         var unknown = new ArrayList<String>();
         for (String command : commands) {
             String[] parts = command.replace("+client", CLIENT_FLAGS).split(": ?", 2);
@@ -51,8 +52,7 @@ class ConsulCommandsTest {
                 continue;
             }
             Flags flags = CommandLine.flags(parts[0]);
-            for (String flag :
-                    parts[1].isEmpty() ? List.<String>of() : List.of(parts[1].split(" "))) {
+            for (String flag : parts[1].isEmpty() ? List.<String>of() : List.of(parts[1].split(" "))) {
                 String name = flag.replace("=", "");
                 if (!flags.names().contains(name) || flags.takesValue(name) != flag.endsWith("=")) {
                     unknown.add(parts[0] + " -" + flag);
@@ -74,9 +74,7 @@ class ConsulCommandsTest {
 
     @Test
     void ignoredFlagPrintsWarning() {
-        var result =
-                line.on("GET /v1/config/a", 200, "[]")
-                        .run("config", "list", "-kind=a", "-filter=x");
+        var result = line.on("GET /v1/config/a", 200, "[]").run("config", "list", "-kind=a", "-filter=x");
 
         assertThat(result.code()).isZero();
         assertThat(result.err()).startsWith("Warning: -filter has no effect: ");
@@ -102,26 +100,19 @@ class ConsulCommandsTest {
                         + WEB
                         + ",{'TemplateName':'builtin/service','TemplateVariables':{'Name':'a:b'}}",
                 "role create -name r -templated-policy builtin/dns | " + DNS,
-                "token update -id ID -append-templated-policy builtin/service -var name:web | "
-                        + WEB
-                        + ","
-                        + DNS,
+                "token update -id ID -append-templated-policy builtin/service -var name:web | " + WEB + "," + DNS,
                 "role update -id ID -append-templated-policy builtin/dns | " + DNS,
                 "token update -id ID -description d | " + DNS,
-                "token update -id ID -replace-templated-policy builtin/service -var Name:web | "
-                        + WEB,
-                "role update -id ID -replace-templated-policy builtin/service -var name:web | "
-                        + WEB
+                "token update -id ID -replace-templated-policy builtin/service -var Name:web | " + WEB,
+                "role update -id ID -replace-templated-policy builtin/service -var name:web | " + WEB
             })
     void attachesTemplatedPolicies(String command, String expected) {
         String existing = json("{'Name':'r','TemplatedPolicies':[" + DNS + "]}");
-        line.on("GET /v1/acl/token/" + ID, 200, existing)
-                .on("GET /v1/acl/role/" + ID, 200, existing);
+        line.on("GET /v1/acl/token/" + ID, 200, existing).on("GET /v1/acl/role/" + ID, 200, existing);
 
         line.run(("acl " + command.replace("ID", ID)).split(" "));
 
-        assertThat(line.requests().getLast())
-                .contains(json("'TemplatedPolicies':[" + expected + "]"));
+        assertThat(line.requests().getLast()).contains(json("'TemplatedPolicies':[" + expected + "]"));
     }
 
     @ParameterizedTest
@@ -140,14 +131,9 @@ class ConsulCommandsTest {
 
     @Test
     void previewsTemplatedPolicy() {
-        line.on(
-                "POST /v1/acl/templated-policy/preview/builtin/node",
-                200,
-                json("{'Rules':'the rules'}"));
+        line.on("POST /v1/acl/templated-policy/preview/builtin/node", 200, json("{'Rules':'the rules'}"));
 
-        var result =
-                line.run(
-                        "acl", "templated-policy", "preview", "-name=builtin/node", "-var=name:n1");
+        var result = line.run("acl", "templated-policy", "preview", "-name=builtin/node", "-var=name:n1");
 
         assertThat(result.out()).endsWith("Rules:\nthe rules\n");
         assertThat(line.requests().getLast()).endsWith(json("{'Name':'n1'}"));
@@ -158,8 +144,7 @@ class ConsulCommandsTest {
         line.on(
                 "GET /v1/acl/token/self?expanded=",
                 200,
-                json(
-                        "{'ExpandedPolicies':[{'Name':'p','Rules':'a\\nb'}],'AgentACLDefaultPolicy':'deny'}"));
+                json("{'ExpandedPolicies':[{'Name':'p','Rules':'a\\nb'}],'AgentACLDefaultPolicy':'deny'}"));
 
         assertThat(line.run("acl", "token", "read", "-self", "-expanded").out())
                 .endsWith("   Policy Name: p\n      a\n      b\nDefault Policy: deny\n");

@@ -18,7 +18,8 @@ import registry.common.cli.Flags;
 class HelpTest {
     private static final Pattern SHELL_WORD = Pattern.compile("(?:'[^']*'|\"[^\"]*\"|\\S)+");
 
-    @AutoClose private CommandLine line;
+    @AutoClose
+    private CommandLine line;
 
     @BeforeEach
     void start() throws IOException {
@@ -28,38 +29,30 @@ class HelpTest {
     @Test
     void everyCommandHasExamplesThatParse() {
         for (String command : Main.ACTIONS.keySet()) {
-            assertThat(Main.COMMANDS.examples(command))
-                    .as(command)
-                    .isNotEmpty()
-                    .allSatisfy(example -> {
-                        List<String> words =
-                                SHELL_WORD
-                                        .matcher(example)
-                                        .results()
-                                        .map(MatchResult::group)
-                                        .takeWhile(word -> !word.equals(">"))
-                                        .toList();
-                        List<String> path = Main.COMMANDS.commandPath(words);
-                        assertThat(String.join(" ", path)).isEqualTo(command);
-                        Flags flags = Main.COMMANDS.flags(command);
-                        assertThat(
-                                        flags.parse(
-                                                words.subList(path.size(), words.size()),
-                                                Main.trailingFlags(command)))
-                                .isTrue();
-                        assertThat(flags.arguments())
-                                .noneMatch(argument -> argument.startsWith("-"));
-                    });
+            assertThat(Main.COMMANDS.examples(command)).as(command).isNotEmpty().allSatisfy(example -> {
+                List<String> words = SHELL_WORD
+                        .matcher(example)
+                        .results()
+                        .map(MatchResult::group)
+                        .takeWhile(word -> !word.equals(">"))
+                        .toList();
+                List<String> path = Main.COMMANDS.commandPath(words);
+                assertThat(String.join(" ", path)).isEqualTo(command);
+                Flags flags = Main.COMMANDS.flags(command);
+                assertThat(flags.parse(words.subList(path.size(), words.size()), Main.trailingFlags(command)))
+                        .isTrue();
+                assertThat(flags.arguments()).noneMatch(argument -> argument.startsWith("-"));
+            });
         }
     }
 
     @Test
     void everyHelpTextShowsAnExample() {
         // The connect group is unsupported and has no commands.
-        for (String name :
-                Main.COMMANDS.names().stream().filter(each -> !each.equals("connect")).toList()) {
-            assertThat(line.run((name + " -h").split(" ")).out())
-                    .contains("\nExamples:\n  consul " + name);
+        for (String name : Main.COMMANDS.names().stream()
+                .filter(each -> !each.equals("connect"))
+                .toList()) {
+            assertThat(line.run((name + " -h").split(" ")).out()).contains("\nExamples:\n  consul " + name);
         }
     }
 
@@ -71,16 +64,12 @@ class HelpTest {
         assertThat(sections[1])
                 .contains("  -token=<value>\n", "  -datacenter=<value>\n")
                 .doesNotContain("-recurse");
-        assertThat(Stream.of(sections).flatMap(String::lines))
-                .allMatch(each -> each.length() <= 80);
+        assertThat(Stream.of(sections).flatMap(String::lines)).allMatch(each -> each.length() <= 80);
         assertThat(line.run("keygen", "-h").out()).doesNotContain("ptions");
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     stauts | 127 | Unknown command "consul stauts". | Did you mean "consul status"? | consul
                     kv gte a | 1 | Unknown command "consul kv gte". | Did you mean "consul kv get"? | consul kv
                     acl token lst | 1 | Unknown command "consul acl token lst". | Did you mean "consul acl token list"? | consul acl token
@@ -99,8 +88,6 @@ class HelpTest {
 
     @Test
     void suggestsNothingIfNoCommandIsSimilar() {
-        assertThat(line.run("logs").err())
-                .contains("Unknown command")
-                .doesNotContain("Did you mean");
+        assertThat(line.run("logs").err()).contains("Unknown command").doesNotContain("Did you mean");
     }
 }

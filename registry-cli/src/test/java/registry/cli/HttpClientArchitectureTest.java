@@ -15,21 +15,15 @@ import java.util.Set;
 @AnalyzeClasses(packages = "registry", importOptions = ImportOption.DoNotIncludeTests.class)
 class HttpClientArchitectureTest {
     private static final Set<String> JDK_FACTORIES =
-            Set.of(
-                    "java.net.http.HttpClient.newBuilder()",
-                    "java.net.http.HttpClient.newHttpClient()");
+            Set.of("java.net.http.HttpClient.newBuilder()", "java.net.http.HttpClient.newHttpClient()");
 
     @ArchTest
-    static final ArchRule onlyTheFactoryCreatesJdkClients =
-            noClasses()
-                    .that()
-                    .doNotHaveSimpleName("JdkHttpClients")
-                    .should()
-                    .accessTargetWhere(
-                            describe(
-                                    "the target creates an HttpClient",
-                                    access ->
-                                            JDK_FACTORIES.contains(
-                                                    access.getTarget().getFullName())))
-                    .because("the launcher enables legacy TLS for the whole JVM");
+    static final ArchRule onlyTheFactoryCreatesJdkClients = noClasses()
+            .that()
+            .doNotHaveSimpleName("JdkHttpClients")
+            .should()
+            .accessTargetWhere(describe(
+                    "the target creates an HttpClient",
+                    access -> JDK_FACTORIES.contains(access.getTarget().getFullName())))
+            .because("the launcher enables legacy TLS for the whole JVM");
 }

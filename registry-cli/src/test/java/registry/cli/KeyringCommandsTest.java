@@ -9,10 +9,7 @@ import registry.cli.CommandLine.Result;
 
 class KeyringCommandsTest {
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     -use     | PUT    | 200 | ["dc1","dc2","dc3"] | true
                     -remove  | DELETE | 200 | ["dc1","dc2","dc3"] | true
                     -install | POST   | 200 | ["dc1","dc2","dc3"] | false
@@ -20,12 +17,10 @@ class KeyringCommandsTest {
                     -remove  | DELETE | 200 | ["dc1"]             | false
                     -use     | PUT    | 500 | No known servers    | false
                     """)
-    void namesUnchangedDatacenters(
-            String flag, String method, int status, String datacenters, boolean warns)
+    void namesUnchangedDatacenters(String flag, String method, int status, String datacenters, boolean warns)
             throws IOException {
         try (var line = new CommandLine()) {
-            line.on(method + " /v1/operator/keyring", 200, "")
-                    .on("GET /v1/catalog/datacenters", status, datacenters);
+            line.on(method + " /v1/operator/keyring", 200, "").on("GET /v1/catalog/datacenters", status, datacenters);
 
             Result result = line.run("keyring", flag + "=KEY");
 

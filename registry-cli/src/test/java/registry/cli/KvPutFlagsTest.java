@@ -9,10 +9,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Tests which words {@code kv put} treats as flags, and which it stores. */
 class KvPutFlagsTest {
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     k -token=SECRET          | SECRET | PUT /v1/kv/k
                     k --token SECRET v       | SECRET | PUT /v1/kv/k v
                     k v -token SECRET        | SECRET | PUT /v1/kv/k v
@@ -24,8 +21,7 @@ class KvPutFlagsTest {
                     -- k -token=x            | ''     | PUT /v1/kv/k -token=x
                     k -token=SECRET -- --    | SECRET | PUT /v1/kv/k --
                     """)
-    void separatesKnownFlagsFromValue(String args, String token, String request)
-            throws IOException {
+    void separatesKnownFlagsFromValue(String args, String token, String request) throws IOException {
         try (var line = new CommandLine().on("PUT /v1/kv/k", 200, "true")) {
             assertThat(line.run(("kv put " + args).split(" ")).code()).isZero();
             assertThat(line.requests()).containsExactly(request);

@@ -24,12 +24,15 @@ import registry.cli.agent.OfflineCommands;
 import registry.common.cli.Flags;
 
 /**
- * Tests the output and exit codes of CLI commands against a stub agent. The comparison with the
- * recorded output of Consul's CLI is in ConformanceIT.
+ * Tests the output and exit codes of CLI commands against a stub agent. The comparison with the recorded output of
+ * Consul's CLI is in ConformanceIT.
  */
 class MainTest {
-    @TempDir private Path directory;
-    @AutoClose private CommandLine line;
+    @TempDir
+    private Path directory;
+
+    @AutoClose
+    private CommandLine line;
 
     @BeforeEach
     void start() throws IOException {
@@ -51,10 +54,7 @@ class MainTest {
 
     @Test
     void listPeersShowsReplicationLag() {
-        line.on(
-                        "GET /v1/operator/raft/configuration",
-                        200,
-                        """
+        line.on("GET /v1/operator/raft/configuration", 200, """
                         {"Servers": [
                           {"ID": "i1", "Node": "n1", "Address": "a:1", "Leader": true, "ProtocolVersion": "3", "Voter": true},
                           {"ID": "i2", "Node": "n2", "Address": "b:1", "Leader": false, "ProtocolVersion": "3", "Voter": true}]}
@@ -63,15 +63,11 @@ class MainTest {
                         "GET /v1/operator/autopilot/state",
                         200,
                         "{\"Leader\":\"i1\",\"Servers\":{\"i1\":{\"LastIndex\":12},\"i2\":{\"LastIndex\":11}}}");
-        check(
-                line.run("operator", "raft", "list-peers"),
-                0,
-                """
+        check(line.run("operator", "raft", "list-peers"), 0, """
                 Node  ID  Address  State     Voter  RaftProtocol  Commit Index  Trails Leader By
                 n1    i1  a:1      leader    true   3             12            -
                 n2    i2  b:1      follower  true   3             11            1 commit
-                """,
-                "");
+                """, "");
         line.on("GET /v1/operator/autopilot/state", 500, "No cluster leader");
         assertThat(line.run("operator", "raft", "list-peers").out())
                 .contains("n2    i2  b:1      follower  true   3             -             -\n");
@@ -82,7 +78,9 @@ class MainTest {
         Path token = Files.writeString(home.resolve("token"), "secret");
         line.variable("CONSUL_HTTP_TOKEN_FILE", token.toString()).on("PUT /v1/kv/k", 200, "true");
 
-        assertThat(line.run("kv", "put", "-http-addr=", "-token-file=", "k", "v").code()).isZero();
+        assertThat(line.run("kv", "put", "-http-addr=", "-token-file=", "k", "v")
+                        .code())
+                .isZero();
         assertThat(line.header("X-consul-token")).isEqualTo("secret");
     }
 
@@ -90,8 +88,7 @@ class MainTest {
     void registersTaggedIpv6AddressWithoutBrackets() {
         line.run("services", "register", "-name=web", "-tagged-address=wan=[2001:db8::1]:80");
 
-        assertThat(line.requests().getFirst())
-                .contains("\"wan\":{\"Address\":\"2001:db8::1\",\"Port\":80}");
+        assertThat(line.requests().getFirst()).contains("\"wan\":{\"Address\":\"2001:db8::1\",\"Port\":80}");
     }
 
     @Test
@@ -100,9 +97,8 @@ class MainTest {
         for (int i = 0; i < value.length; i++) {
             value[i] = (byte) i;
         }
-        String pairs =
-                "[{\"Key\": \"k\", \"Value\": \"%s\"}]"
-                        .formatted(Base64.getEncoder().encodeToString(value));
+        String pairs = "[{\"Key\": \"k\", \"Value\": \"%s\"}]"
+                .formatted(Base64.getEncoder().encodeToString(value));
         line.on("GET /v1/kv/k", 200, pairs).on("GET /v1/kv/k?recurse=", 200, pairs);
         for (String flags : List.of("--", "-recurse", "-detailed", "-recurse -detailed")) {
             line.run(("kv get " + flags + " k").split(" "));
@@ -116,24 +112,18 @@ class MainTest {
         String name = "x\\u001b]0;T\\u0007\\u009b31m\\u202ey";
         line.on("GET /v1/catalog/services", 200, "{\"%s\": [\"%s\"]}".formatted(name, name))
                 .on("GET /v1/kv/?keys=&separator=%2F", 200, "[\"%s\"]".formatted(name))
-                .on(
-                        "GET /v1/kv/?recurse=",
-                        200,
-                        "[{\"Key\": \"%s\", \"Value\": \"YQobWzJK\"}]".formatted(name));
+                .on("GET /v1/kv/?recurse=", 200, "[{\"Key\": \"%s\", \"Value\": \"YQobWzJK\"}]".formatted(name));
         String shown = "x?]0;T??31m?y";
         assertThat(line.run("catalog", "services").out()).isEqualTo(shown + "\n");
-        assertThat(line.run("catalog", "services", "-tags").out())
-                .isEqualTo(shown + "      " + shown + "\n");
+        assertThat(line.run("catalog", "services", "-tags").out()).isEqualTo(shown + "      " + shown + "\n");
         assertThat(line.run("kv", "get", "-keys", "").out()).isEqualTo(shown + "\n");
         assertThat(line.run("kv", "get", "-recurse", "").out()).startsWith(shown + ":");
-        assertThat(line.tty(true, false).run("kv", "get", "-recurse", "").out())
-                .isEqualTo(shown + ":a\n?[2J\n");
+        assertThat(line.tty(true, false).run("kv", "get", "-recurse", "").out()).isEqualTo(shown + ":a\n?[2J\n");
         assertThat(line.run("catalog", "services", "-format=json").out())
                 .contains("\"x\\u001b]0;T\\u0007\\u009b31m\\u202ey\"");
         // "kv export" escapes the control characters instead of replacing them, so that "kv
         // import" restores the original key.
-        assertThat(line.run("kv", "export", "").out())
-                .contains("\"x\\u001B]0;T\\u0007\\u009b31m\\u202ey\"");
+        assertThat(line.run("kv", "export", "").out()).contains("\"x\\u001B]0;T\\u0007\\u009b31m\\u202ey\"");
     }
 
     @Test
@@ -172,10 +162,7 @@ class MainTest {
         line.on("GET " + request, 200, response);
         var words = new ArrayList<>(List.of(command.split(" ")));
         // Insert the flag between the command name and any positional arguments.
-        int at =
-                Math.min(
-                        words.size(),
-                        words.contains("history") ? 2 : words.contains("get") ? 2 : 3);
+        int at = Math.min(words.size(), words.contains("history") ? 2 : words.contains("get") ? 2 : 3);
         words.add(at, "-format=json");
         var result = line.run(words.toArray(String[]::new));
         assertThat(result.code()).as(result.err()).isZero();
@@ -203,8 +190,7 @@ class MainTest {
 
     @Test
     void printsVersionAsJson() {
-        assertThat(line.run("version", "-format=json").out())
-                .contains("    \"Version\": \"1.9.8\",\n");
+        assertThat(line.run("version", "-format=json").out()).contains("    \"Version\": \"1.9.8\",\n");
     }
 
     @ParameterizedTest
@@ -243,14 +229,13 @@ class MainTest {
 
     @Test
     void validatesQuotedAutoJoinEntry(@TempDir Path empty) {
-        var result =
-                line.run(
-                        "validate",
-                        "-from-consul",
-                        "-bind=127.0.0.1",
-                        "-data-dir=" + empty,
-                        "-retry-join=exec=list pw4711",
-                        empty.toString());
+        var result = line.run(
+                "validate",
+                "-from-consul",
+                "-bind=127.0.0.1",
+                "-data-dir=" + empty,
+                "-retry-join=exec=list pw4711",
+                empty.toString());
         assertThat(result.out()).contains("PASSED").doesNotContain("4711");
     }
 
@@ -316,10 +301,7 @@ class MainTest {
 
     @Test
     void joinSucceedsIfOneAddressResponds() {
-        line.on(
-                        "PUT /v1/agent/join/127.0.0.1:1",
-                        500,
-                        "1 error occurred:\n\t* Failed to join 127.0.0.1: x\n\n")
+        line.on("PUT /v1/agent/join/127.0.0.1:1", 500, "1 error occurred:\n\t* Failed to join 127.0.0.1: x\n\n")
                 .on("PUT /v1/agent/join/127.0.0.1:2", 200, "");
         assertThat(line.run("join", "127.0.0.1:1", "127.0.0.1:2").out())
                 .isEqualTo("Successfully joined cluster by contacting 1 nodes.\n");
@@ -327,28 +309,16 @@ class MainTest {
 
     @Test
     void printsCheckHistoryAsTable() {
-        line.on("GET /v1/health/history?check=x", 200, "[]")
-                .on(
-                        "GET /v1/health/history?check=disk&node=n2",
-                        200,
-                        """
+        line.on("GET /v1/health/history?check=x", 200, "[]").on("GET /v1/health/history?check=disk&node=n2", 200, """
                         [{"Time":"2026-01-02T10:00:02.000Z","Node":"n2","From":"passing","To":"","Output":""},
                          {"Time":"2026-01-02T10:00:01.000Z","Node":"n2","From":"","To":"passing","Output":"fine"}]\
                         """);
-        check(
-                line.run("checks", "history", "x"),
-                0,
-                "",
-                "No status changes are recorded for check \"x\".\n");
-        check(
-                line.run("checks", "history", "-node=n2", "disk"),
-                0,
-                """
+        check(line.run("checks", "history", "x"), 0, "", "No status changes are recorded for check \"x\".\n");
+        check(line.run("checks", "history", "-node=n2", "disk"), 0, """
                 Time                      Node  From     To       Output
                 2026-01-02T10:00:01.000Z  n2    -        passing  fine
                 2026-01-02T10:00:02.000Z  n2    passing  -
-                """,
-                "");
+                """, "");
     }
 
     // KV commands.
@@ -359,11 +329,7 @@ class MainTest {
         line.on("PUT /v1/kv/x/cli/?flags=3", 200, "true");
         String folder = write("folder.json", "[{\"key\":\"cli/\",\"flags\":3,\"value\":\"\"}]");
         for (String prefix : List.of("x", "x/", "/x")) {
-            check(
-                    line.run("kv", "import", "-prefix=" + prefix, "@" + folder),
-                    0,
-                    "Imported: x/cli/\n",
-                    "");
+            check(line.run("kv", "import", "-prefix=" + prefix, "@" + folder), 0, "Imported: x/cli/\n", "");
         }
     }
 
@@ -373,23 +339,20 @@ class MainTest {
         line.on("PUT /v1/kv/cli/a?flags=5", 200, "true");
         byte[] json = pairs("cli/a", 5, "secret").getBytes(StandardCharsets.UTF_8);
         List<String> modes = new ArrayList<>();
-        var endOfInput =
-                new InputStream() {
-                    @Override
-                    public int read() throws IOException {
-                        Path temp = Path.of(System.getProperty("java.io.tmpdir"));
-                        try (var copies = Files.newDirectoryStream(temp, "registry-import-*")) {
-                            for (Path copy : copies) {
-                                if (copy.toFile().length() == json.length) {
-                                    modes.add(
-                                            PosixFilePermissions.toString(
-                                                    Files.getPosixFilePermissions(copy)));
-                                }
-                            }
+        var endOfInput = new InputStream() {
+            @Override
+            public int read() throws IOException {
+                Path temp = Path.of(System.getProperty("java.io.tmpdir"));
+                try (var copies = Files.newDirectoryStream(temp, "registry-import-*")) {
+                    for (Path copy : copies) {
+                        if (copy.toFile().length() == json.length) {
+                            modes.add(PosixFilePermissions.toString(Files.getPosixFilePermissions(copy)));
                         }
-                        return -1;
                     }
-                };
+                }
+                return -1;
+            }
+        };
         var input = new SequenceInputStream(new ByteArrayInputStream(json), endOfInput);
         check(line.runWith(input, "kv", "import", "-"), 0, "Imported: cli/a\n", "");
         assertThat(modes).containsOnly("rw-------");
@@ -411,11 +374,7 @@ class MainTest {
     @Test
     void putAcquiresLock() {
         line.on("PUT /v1/kv/l?acquire=s", 200, "true");
-        check(
-                line.run("kv", "put", "-acquire", "-session=s", "l"),
-                0,
-                "Success! Lock acquired on: l\n",
-                "");
+        check(line.run("kv", "put", "-acquire", "-session=s", "l"), 0, "Success! Lock acquired on: l\n", "");
     }
 
     @Test
@@ -427,8 +386,8 @@ class MainTest {
     // Usage errors.
 
     /**
-     * The command must suggest alternatives even if it is given Consul's {@code snapshot agent}
-     * flags, which this CLI does not define.
+     * The command must suggest alternatives even if it is given Consul's {@code snapshot agent} flags, which this CLI
+     * does not define.
      */
     @Test
     void snapshotAgentSuggestsAlternatives() {
@@ -440,7 +399,8 @@ class MainTest {
     @Test
     void acceptsFlagsAfterArguments() {
         line.on("GET /v1/health/history?check=disk&node=n2", 200, "[]");
-        assertThat(line.run("checks", "history", "disk", "-node=n2", "-format=json").out())
+        assertThat(line.run("checks", "history", "disk", "-node=n2", "-format=json")
+                        .out())
                 .isEqualTo("[]\n");
         assertThat(line.run("help", "why").out()).startsWith("Usage: consul why [options]");
     }
@@ -463,35 +423,24 @@ class MainTest {
 
     @Test
     void validatesServiceDefinitionWithoutAgentSettings() throws IOException {
-        String service =
-                "\"service\": {\"name\": \"web\", \"check\": {\"args\": [\"true\"], \"interval\": \"%s\"}}";
+        String service = "\"service\": {\"name\": \"web\", \"check\": {\"args\": [\"true\"], \"interval\": \"%s\"}}";
         String valid = write("web.json", "{" + service.formatted("10s") + "}");
         check(line.run("validate", valid), 0, "Configuration is valid!\n", "");
 
-        var invalid =
-                line.run("validate", write("bad.json", "{" + service.formatted("often") + "}"));
+        var invalid = line.run("validate", write("bad.json", "{" + service.formatted("often") + "}"));
         assertThat(invalid.code()).isEqualTo(1);
         assertThat(invalid.err()).contains("bad.json", "often");
 
-        String withSettings =
-                write("agent.json", "{\"server\": true, \"bind_addr\": \"127.0.0.1\"}");
-        check(
-                line.run("validate", valid, withSettings),
-                1,
-                "",
-                "Config validation failed: data_dir cannot be empty\n");
+        String withSettings = write("agent.json", "{\"server\": true, \"bind_addr\": \"127.0.0.1\"}");
+        check(line.run("validate", valid, withSettings), 1, "", "Config validation failed: data_dir cannot be empty\n");
     }
 
     @ParameterizedTest
     @CsvSource({"healthy,0", "degraded,1", "maintenance,1", "flapping,1", "down,2", "unknown,3"})
     void statusUsesNagiosExitCodes(String state, int code) {
-        line.on(
-                "GET /v1/health/summary",
-                200,
-                """
+        line.on("GET /v1/health/summary", 200, """
                 {"State": "%s", "Message": "it is so", "Leader": true, "Complete": true, "Problems": []}
-                """
-                        .formatted(state));
+                """.formatted(state));
         check(line.run("status"), code, "it is so\n", "");
     }
 
@@ -510,10 +459,7 @@ class MainTest {
 
     @Test
     void listsSessionsWithLockedKeys() {
-        line.on(
-                "GET /v1/session/list",
-                200,
-                "[{\"ID\":\"s\",\"Name\":\"job\",\"Node\":\"n1\",\"TTL\":\"10s\"}]");
+        line.on("GET /v1/session/list", 200, "[{\"ID\":\"s\",\"Name\":\"job\",\"Node\":\"n1\",\"TTL\":\"10s\"}]");
         String head = "ID  Name  Node  TTL  Holds\n";
         line.on("GET /v1/kv/?locked=&recurse=", 404, "");
         check(line.run("session", "list"), 0, head + "s   job   n1    10s\n", "");
@@ -528,8 +474,7 @@ class MainTest {
 
     @Test
     void honorsConsulEnvironmentVariables() throws IOException {
-        line.on("GET /v1/kv/x", 200, pairs("x", 0, "v"))
-                .on("GET /v1/kv/x?dc=dc2&stale=", 200, pairs("x", 0, "v"));
+        line.on("GET /v1/kv/x", 200, pairs("x", 0, "v")).on("GET /v1/kv/x?dc=dc2&stale=", 200, pairs("x", 0, "v"));
         line.variable("CONSUL_HTTP_TOKEN", "secret").variable("CONSUL_HTTP_AUTH", "me:pw");
         check(line.run("kv", "get", "x"), 0, "v\n", "");
         assertThat(line.header("X-consul-token")).isEqualTo("secret");
@@ -568,20 +513,15 @@ class MainTest {
         var pairs = new ArrayList<String>();
         for (int at = 0; at < keysFlagsAndValues.length; at += 3) {
             String value = (String) keysFlagsAndValues[at + 2];
-            String encoded =
-                    value.isEmpty()
-                            ? "null"
-                            : "\""
-                                    + Base64.getEncoder()
-                                            .encodeToString(
-                                                    value.getBytes(
-                                                            java.nio.charset.StandardCharsets
-                                                                    .UTF_8))
-                                    + "\"";
+            String encoded = value.isEmpty()
+                    ? "null"
+                    : "\""
+                            + Base64.getEncoder()
+                                    .encodeToString(value.getBytes(java.nio.charset.StandardCharsets.UTF_8))
+                            + "\"";
             pairs.add(
                     "{\"LockIndex\":0,\"Key\":\"%s\",\"Flags\":%s,\"Value\":%s,\"CreateIndex\":325,\"ModifyIndex\":325}"
-                            .formatted(
-                                    keysFlagsAndValues[at], keysFlagsAndValues[at + 1], encoded));
+                            .formatted(keysFlagsAndValues[at], keysFlagsAndValues[at + 1], encoded));
         }
         return "[" + String.join(",", pairs) + "]";
     }
@@ -599,7 +539,8 @@ class MainTest {
             }
         }
         for (String unknown : List.of("sh", "", "+agent")) {
-            assertThat(line.run("--help", unknown).out()).isEqualTo(line.run("--help").out());
+            assertThat(line.run("--help", unknown).out())
+                    .isEqualTo(line.run("--help").out());
         }
     }
 }

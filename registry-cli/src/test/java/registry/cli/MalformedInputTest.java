@@ -13,22 +13,20 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks that commands reject malformed JSON and Base64 before they send a request. */
 class MalformedInputTest {
-    @AutoClose private final CommandLine line = new CommandLine();
+    @AutoClose
+    private final CommandLine line = new CommandLine();
 
     MalformedInputTest() throws IOException {}
 
     @ParameterizedTest
     @ValueSource(strings = {"staging", "new value", "{\"a\":\"bc\"}", "-_-_", "bmV3é"})
     void kvPutRejectsInvalidBase64(String value) {
-        assertRejected(
-                line.runWith(value, "kv", "put", "-base64", "a", "-"),
-                "Cannot base 64 decode data");
+        assertRejected(line.runWith(value, "kv", "put", "-base64", "a", "-"), "Cannot base 64 decode data");
     }
 
     @Test
     void kvPutAcceptsWrappedBase64() {
-        line.on("PUT /v1/kv/a", 200, "true")
-                .runWith("bm\r\nV3\n", "kv", "put", "-base64", "a", "-");
+        line.on("PUT /v1/kv/a", 200, "true").runWith("bm\r\nV3\n", "kv", "put", "-base64", "a", "-");
 
         assertThat(line.requests()).containsExactly("PUT /v1/kv/a new");
     }
@@ -37,14 +35,7 @@ class MalformedInputTest {
     @ValueSource(strings = {"", "{} {}", "{}}", "{", "[]", "\"text\""})
     void authMethodRejectsConfigThatIsNotOneObject(String config) {
         assertRejected(
-                line.runWith(
-                        config,
-                        "acl",
-                        "auth-method",
-                        "create",
-                        "-type=jwt",
-                        "-name=a",
-                        "-config=-"),
+                line.runWith(config, "acl", "auth-method", "create", "-type=jwt", "-name=a", "-config=-"),
                 "given with -config");
     }
 
@@ -55,13 +46,10 @@ class MalformedInputTest {
                 "{\"TemplatedPolicy\":{\"builtin/service\":\"web\"}}",
                 "{\"TemplatedPolicy\":{\"builtin/service\":{\"Name\":[\"web\"]}}}"
             })
-    void tokenRejectsMalformedTemplatedPolicyFile(String json, @TempDir Path directory)
-            throws IOException {
+    void tokenRejectsMalformedTemplatedPolicyFile(String json, @TempDir Path directory) throws IOException {
         Path file = Files.writeString(directory.resolve("policies.json"), json);
 
-        assertRejected(
-                line.run("acl", "token", "create", "-templated-policy-file=" + file),
-                "Failed to parse " + file);
+        assertRejected(line.run("acl", "token", "create", "-templated-policy-file=" + file), "Failed to parse " + file);
     }
 
     private void assertRejected(CommandLine.Result result, String error) {

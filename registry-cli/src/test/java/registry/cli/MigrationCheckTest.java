@@ -22,8 +22,11 @@ import registry.cli.CommandLine.Result;
 
 /** Tests {@code validate -from-consul}. */
 class MigrationCheckTest {
-    @TempDir private Path directory;
-    @AutoClose private CommandLine line;
+    @TempDir
+    private Path directory;
+
+    @AutoClose
+    private CommandLine line;
 
     @BeforeEach
     void start() throws IOException {
@@ -32,12 +35,9 @@ class MigrationCheckTest {
 
     /** Checks a client agent that passes without warnings, after adding settings and flags. */
     private Result check(String hcl, String flags) throws IOException {
-        Files.writeString(
-                directory.resolve("base.hcl"),
-                """
+        Files.writeString(directory.resolve("base.hcl"), """
                 bind_addr = "127.0.0.1" node_name = "n1" retry_join = ["127.0.0.2"] data_dir = "%s/data"
-                """
-                        .formatted(directory));
+                """.formatted(directory));
         Files.writeString(directory.resolve("consul.env"), "");
         Files.writeString(directory.resolve("site.hcl"), hcl);
         return run("-from-consul %s %s".formatted(directory, flags));
@@ -48,10 +48,7 @@ class MigrationCheckTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     ''                               | ''                          | Supported | base.hcl: bind_addr
                     ''                               | -server -bootstrap-expect 3 | Supported | command line: server
                     ''                               | -server                     | Warnings  | bootstrap_expect is not set
@@ -82,8 +79,7 @@ class MigrationCheckTest {
                     service { name = "a" port = 1 kind = "mesh-gateway" } | ''     | Rejected  | service.kind needs the service mesh
                     service { name = "a" port = 1 kind = "" }             | ''     | Supported | service.kind
                     """)
-    void reportsSettingInItsSection(String hcl, String flags, String section, String text)
-            throws IOException {
+    void reportsSettingInItsSection(String hcl, String flags, String section, String text) throws IOException {
         Result result = check(hcl, flags + " -format=json");
 
         JsonNode report = Json.tree(result.out().getBytes(StandardCharsets.UTF_8));
@@ -106,21 +102,15 @@ class MigrationCheckTest {
         "true,  -datacenter=dc2, 0",
         "false, -server -datacenter=dc2, 0"
     })
-    void rejectsSecondaryServerThatCannotReplicateAcls(boolean acls, String flags, int code)
-            throws IOException {
-        Result result =
-                check("primary_datacenter = \"DC1\" acl { enabled = %s }".formatted(acls), flags);
+    void rejectsSecondaryServerThatCannotReplicateAcls(boolean acls, String flags, int code) throws IOException {
+        Result result = check("primary_datacenter = \"DC1\" acl { enabled = %s }".formatted(acls), flags);
 
         assertThat(result.code()).isEqualTo(code);
         assertThat(result.out().contains("List the servers of dc1")).isEqualTo(code == 1);
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "server = true, true",
-        "server = true connect { enabled = false }, false",
-        "'', false"
-    })
+    @CsvSource({"server = true, true", "server = true connect { enabled = false }, false", "'', false"})
     void mentionsMeshOnlyIfConsulMayRunIt(String hcl, boolean mentions) throws IOException {
         assertThat(check(hcl, "").out().contains("service mesh")).isEqualTo(mentions);
     }
@@ -246,8 +236,7 @@ class MigrationCheckTest {
 
     @ParameterizedTest
     @MethodSource("settingWarnings")
-    void warnsOnlyIfHostUsesAffectedFeature(String text, String hcl, List<String> overrides)
-            throws IOException {
+    void warnsOnlyIfHostUsesAffectedFeature(String text, String hcl, List<String> overrides) throws IOException {
         assertThat(check(hcl, "").out())
                 .containsSubsequence("Warnings:", text, "PASSED WITH WARNINGS")
                 .containsOnlyOnce(text);

@@ -15,7 +15,8 @@ import registry.testsupport.OpenSsl;
 /** Tests the TLS cases of {@code validate -from-consul} that {@code CertificateFormsIT} omits. */
 @Tag("verify")
 class MigrationTlsCheckTest {
-    @TempDir private static Path directory;
+    @TempDir
+    private static Path directory;
 
     @BeforeAll
     static void issueCertificates() throws IOException {
@@ -32,10 +33,7 @@ class MigrationTlsCheckTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     client | client   | verify_server_hostname=true | 0 | PASSED:
                     client | ''       | auto_encrypt{tls=true}      | 0 | PASSED:
                     client | wildcard | ''                          | 0 | covers server.dc1.consul
@@ -64,18 +62,14 @@ class MigrationTlsCheckTest {
                     server | web      | tls{https{key_file="/absent"}} ports{https=8501}  | 1 | failed to read /absent
                     server | web      | tls{https{key_file="/absent"}}                    | 0 | PASSED:
                     """)
-    void onlyMigrationCheckTriesTheFiles(
-            String role, String certificate, String hcl, int code, String text) throws IOException {
-        String base =
-                """
+    void onlyMigrationCheckTriesTheFiles(String role, String certificate, String hcl, int code, String text)
+            throws IOException {
+        String base = """
                 bind_addr = "127.0.0.1" node_name = "n1" retry_join = ["127.0.0.2"] data_dir = "%1$s/data"
                 server = %2$s bootstrap = %2$s verify_outgoing = true ca_file = "%1$s/ca.pem"
-                """
-                        .formatted(directory, role.equals("server"));
+                """.formatted(directory, role.equals("server"));
         if (!certificate.isEmpty()) {
-            base +=
-                    "cert_file = \"%1$s.pem\" key_file = \"%1$s.key\""
-                            .formatted(directory.resolve(certificate));
+            base += "cert_file = \"%1$s.pem\" key_file = \"%1$s.key\"".formatted(directory.resolve(certificate));
         }
         Files.writeString(directory.resolve("base.hcl"), base);
         Files.writeString(directory.resolve("site.hcl"), hcl);

@@ -28,8 +28,11 @@ class OutputTest {
     private static final String ERASE_LINE = "\r\u001b[K";
     private static final String WEB_SUMMARY = "GET /v1/health/summary?service=web";
 
-    @TempDir private Path directory;
-    @AutoClose private CommandLine line;
+    @TempDir
+    private Path directory;
+
+    @AutoClose
+    private CommandLine line;
 
     @BeforeEach
     void start() throws IOException {
@@ -42,8 +45,7 @@ class OutputTest {
          {"Kind":"checks_failing","Subject":"service","Name":"db","State":"down","Title":"db is down","Services":["db"]},
          {"Kind":"checks_failing","Subject":"service","Name":"web","State":"%s","Title":"web is %2$s","Services":["web"]}],
          "ServiceStates":[{"Name":"web","State":"%2$s","Title":"web is %2$s"}]}
-        """
-                .formatted(hasLeader, state);
+        """.formatted(hasLeader, state);
     }
 
     private JsonNode json(int expectedCode, String... args) {
@@ -71,8 +73,7 @@ class OutputTest {
 
     @Test
     void whyExitsWithUnknownIfSummaryHasNoStateForName() {
-        String noProblems =
-                "{\"State\":\"healthy\",\"Leader\":true,\"Complete\":%s,\"Problems\":[]}";
+        String noProblems = "{\"State\":\"healthy\",\"Leader\":true,\"Complete\":%s,\"Problems\":[]}";
         line.on(WEB_SUMMARY, 500, "rpc error");
         assertThat(line.run("why", "web").code()).as("failed request").isEqualTo(3);
         line.on(WEB_SUMMARY, 200, noProblems.formatted(true));
@@ -83,7 +84,9 @@ class OutputTest {
                 "[{\"Node\":\"n1\",\"ServiceID\":\"web\"}]");
         var deregistered = line.run("why", "web");
         assertThat(deregistered.out()).contains("web was deregistered on n1");
-        assertThat(deregistered.code()).as("not down, because status is healthy").isEqualTo(3);
+        assertThat(deregistered.code())
+                .as("not down, because status is healthy")
+                .isEqualTo(3);
         line.on(WEB_SUMMARY, 200, noProblems.formatted(false));
         assertThat(line.run("why", "web").code()).as("filtered by ACLs").isEqualTo(3);
     }
@@ -91,14 +94,10 @@ class OutputTest {
     @ParameterizedTest
     @CsvSource({"down, 2", "degraded, 1", "melting, 3"})
     void showsProblemOfNewerAgentWithItsSeverity(String state, int code) {
-        line.on(
-                "GET /v1/health/summary",
-                200,
-                """
+        line.on("GET /v1/health/summary", 200, """
                 {"State":"%s","Message":"on fire","Leader":true,"Problems":[{"Kind":"fire","Subject":"rack",
                  "State":"%1$s","Title":"on fire","Heat":9,"Symptoms":[{"Subject":"rack"}]}]}
-                """
-                        .formatted(state));
+                """.formatted(state));
 
         var result = line.run("status");
 
@@ -126,8 +125,7 @@ class OutputTest {
                         YELLOW + "web is degraded" + RESET);
         assertThat(line.run("why", "web").out()).isEqualTo(GREEN + "web is healthy" + RESET + "\n");
         String members = line.run("members").out();
-        assertThat(members)
-                .contains("\na? ", "\nfailed ", GREEN + "alive" + RESET, RED + "failed" + RESET);
+        assertThat(members).contains("\na? ", "\nfailed ", GREEN + "alive" + RESET, RED + "failed" + RESET);
         assertThat(line.run("status", "-format=json").out()).doesNotContain("\u001b");
         assertThat(members.replaceAll("\u001b\\[\\d+m", ""))
                 .isEqualTo(line.tty(false, true).run("members").out());
@@ -142,9 +140,7 @@ class OutputTest {
 
     @Test
     void showsAndErasesProgressOfSlowImport() {
-        line.tty(false, true)
-                .on("PUT /v1/kv/a", 200, "true")
-                .respondAfterError("Imported 0 of 1 keys");
+        line.tty(false, true).on("PUT /v1/kv/a", 200, "true").respondAfterError("Imported 0 of 1 keys");
         var result = line.run("kv", "import", "[{\"key\":\"a\",\"value\":\"\"}]");
         assertThat(result.out()).isEqualTo("Imported: a\n");
         assertThat(result.err()).startsWith(ERASE_LINE + "Imported ").endsWith(ERASE_LINE);
@@ -152,10 +148,9 @@ class OutputTest {
 
     @Test
     void erasesProgressBeforePrintingError() {
-        line.tty(true, true)
-                .on("GET /v1/snapshot", 500, "disk failure")
-                .respondAfterError("Saving snapshot: 0B (");
-        assertThat(line.run("snapshot", "save", directory.resolve("backup.snap").toString()).err())
+        line.tty(true, true).on("GET /v1/snapshot", 500, "disk failure").respondAfterError("Saving snapshot: 0B (");
+        assertThat(line.run("snapshot", "save", directory.resolve("backup.snap").toString())
+                        .err())
                 .contains("s)" + ERASE_LINE + "Error saving snapshot");
     }
 
@@ -175,25 +170,20 @@ class OutputTest {
 
     @Test
     void printsMaintenanceAndKeyringAsJson() {
-        line.on(
-                        "GET /v1/agent/checks",
-                        200,
-                        "{\"a\":{\"CheckID\":\"http\"},\"b\":{\"CheckID\":\"_node_maintenance\"}}")
+        line.on("GET /v1/agent/checks", 200, "{\"a\":{\"CheckID\":\"http\"},\"b\":{\"CheckID\":\"_node_maintenance\"}}")
                 .on("GET /v1/operator/keyring", 200, "[{\"NumNodes\":3}]");
-        assertThat(json(0, "maint", "-format=json").findValuesAsText("CheckID"))
-                .containsExactly("_node_maintenance");
+        assertThat(json(0, "maint", "-format=json").findValuesAsText("CheckID")).containsExactly("_node_maintenance");
         assertThat(json(0, "keyring", "-list", "-format=json")).hasToString("[{\"NumNodes\":3}]");
     }
 
     @Test
     void printsAclCheckAsJson() {
-        line.on(
-                "GET /v1/acl/token/self?expanded=",
-                200,
-                """
+        line.on("GET /v1/acl/token/self?expanded=", 200, """
                 {"AgentACLDefaultPolicy":"deny","ExpandedPolicies":[{"Name":"p","Rules":"acl = \\"read\\""}]}
                 """);
-        assertThat(json(0, "acl", "check", "acl:read", "-format=json").path("Policy").asText())
+        assertThat(json(0, "acl", "check", "acl:read", "-format=json")
+                        .path("Policy")
+                        .asText())
                 .isEqualTo("p");
         assertThat(json(2, "acl", "check", "key:read", "x", "-format=json"))
                 .hasToString("{\"Allowed\":false,\"Policy\":null,\"Rule\":null}");
@@ -201,26 +191,20 @@ class OutputTest {
 
     @Test
     void printsValidationAsJson() throws IOException {
-        String file =
-                Files.writeString(
-                                directory.resolve("agent.json"),
-                                "{\"server\": true, \"bind_addr\": \"127.0.0.1\"}")
-                        .toString();
+        String file = Files.writeString(
+                        directory.resolve("agent.json"), "{\"server\": true, \"bind_addr\": \"127.0.0.1\"}")
+                .toString();
         assertThat(json(1, "validate", file, "-format=json"))
-                .hasToString(
-                        "{\"Errors\":[\"data_dir cannot be empty\"],\"Valid\":false,\"Warnings\":[]}");
-        assertThat(
-                        json(
-                                        0,
-                                        "validate",
-                                        "-from-consul",
-                                        "-format=json",
-                                        "-config-format=json",
-                                        Files.writeString(
-                                                        directory.resolve("consul"),
-                                                        "{\"bind_addr\": \"127.0.0.1\"}")
-                                                .toString())
-                                .path("Supported"))
+                .hasToString("{\"Errors\":[\"data_dir cannot be empty\"],\"Valid\":false,\"Warnings\":[]}");
+        assertThat(json(
+                                0,
+                                "validate",
+                                "-from-consul",
+                                "-format=json",
+                                "-config-format=json",
+                                Files.writeString(directory.resolve("consul"), "{\"bind_addr\": \"127.0.0.1\"}")
+                                        .toString())
+                        .path("Supported"))
                 .hasSize(1);
     }
 }

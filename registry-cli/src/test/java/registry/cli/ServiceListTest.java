@@ -9,7 +9,8 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the output of {@code services list}. */
 class ServiceListTest {
-    @AutoClose private CommandLine line;
+    @AutoClose
+    private CommandLine line;
 
     @BeforeEach
     void start() throws IOException {
@@ -18,10 +19,7 @@ class ServiceListTest {
 
     @Test
     void combinesChecksOfInstanceAndNode() {
-        line.on(
-                "GET /v1/internal/ui/nodes",
-                200,
-                """
+        line.on("GET /v1/internal/ui/nodes", 200, """
                 [{"Node":"n1","Address":"10.0.0.1",
                   "Services":[{"Service":"web","ID":"web-1","Port":80},
                               {"Service":"db","ID":"db","Address":"::1","Port":5432},
@@ -33,9 +31,7 @@ class ServiceListTest {
                   "Services":[{"Service":"web","ID":"web-2"}],
                   "Checks":[{"CheckID":"disk","ServiceID":"","Status":"warning"}]}]
                 """);
-        assertThat(line.run("services", "list").out())
-                .isEqualTo(
-                        """
+        assertThat(line.run("services", "list").out()).isEqualTo("""
                         Service  ID     Node  Address      Health
                         db       db     n1    [::1]:5432   passing
                         job      job    n1    /run/job     maintenance
@@ -46,16 +42,11 @@ class ServiceListTest {
 
     @Test
     void printsInstancesOfOneServiceAsJson() {
-        line.on(
-                "GET /v1/health/service/web",
-                200,
-                """
+        line.on("GET /v1/health/service/web", 200, """
                 [{"Node":{"Node":"n1","Address":"10.0.0.1"},
                   "Service":{"Service":"web","ID":"web-1","Port":80},"Checks":[]}]
                 """);
-        assertThat(line.run("services", "list", "web", "-format=json").out())
-                .isEqualToIgnoringWhitespace(
-                        """
+        assertThat(line.run("services", "list", "web", "-format=json").out()).isEqualToIgnoringWhitespace("""
                         [{"Service":"web","ID":"web-1","Node":"n1","Address":"10.0.0.1","Port":80,
                           "Health":"passing"}]
                         """);
@@ -63,8 +54,7 @@ class ServiceListTest {
 
     @Test
     void suggestsSimilarServiceIfThereAreNoInstances() {
-        line.on("GET /v1/health/service/wbe", 200, "[]")
-                .on("GET /v1/catalog/services", 200, "{\"db\":[],\"web\":[]}");
+        line.on("GET /v1/health/service/wbe", 200, "[]").on("GET /v1/catalog/services", 200, "{\"db\":[],\"web\":[]}");
         assertThat(line.run("services", "list", "wbe").err())
                 .isEqualTo("No instances of service \"wbe\" found. Did you mean \"web\"?\n");
     }

@@ -41,13 +41,10 @@ class SetupCommandTest {
             List.of("10.0.0.1", "10.0.0.2:8311", "s3.example.org", "fd00::4", "[fd00::5]:8301");
 
     /** The values of {@code -bind}, each with the address that the agent must advertise. */
-    private static final List<Map.Entry<String, String>> BINDS =
-            List.of(
-                    Map.entry("10.0.0.9", "10.0.0.9"),
-                    Map.entry("fd00::9", "fd00::9"),
-                    Map.entry(
-                            "{{ GetAllInterfaces | include \"network\" \"127.0.0.1/32\" | attr \"address\" }}",
-                            "127.0.0.1"));
+    private static final List<Map.Entry<String, String>> BINDS = List.of(
+            Map.entry("10.0.0.9", "10.0.0.9"),
+            Map.entry("fd00::9", "fd00::9"),
+            Map.entry("{{ GetAllInterfaces | include \"network\" \"127.0.0.1/32\" | attr \"address\" }}", "127.0.0.1"));
 
     /** The pattern with which the launcher script recognizes the configuration of a server. */
     private static final Pattern LAUNCHER_SERVER = Pattern.compile("server\"?\\s*[=:]\\s*true");
@@ -69,13 +66,15 @@ class SetupCommandTest {
         DANGLING_SYMLINK
     }
 
-    private record Node(
-            boolean isServer, List<String> servers, boolean hasAcls, String datacenter) {}
+    private record Node(boolean isServer, List<String> servers, boolean hasAcls, String datacenter) {}
 
     private final Random random = new Random(SEED);
 
-    @TempDir private Path root;
-    @AutoClose private CommandLine line;
+    @TempDir
+    private Path root;
+
+    @AutoClose
+    private CommandLine line;
 
     @BeforeEach
     void start() throws IOException {
@@ -93,9 +92,7 @@ class SetupCommandTest {
                         var servers = new ArrayList<>(ADDRESSES);
                         Collections.shuffle(servers, random);
                         String datacenter = pick(List.of("dc1", "eu-west_2"));
-                        check(
-                                new Node(isServer, servers.subList(0, count), hasAcls, datacenter),
-                                source);
+                        check(new Node(isServer, servers.subList(0, count), hasAcls, datacenter), source);
                     }
                 }
             }
@@ -156,7 +153,9 @@ class SetupCommandTest {
         assertThat(rejected.code()).as(context).isEqualTo(1);
         assertThat(rejected.err()).contains("00-setup.hcl", "-force");
         assertThat(contents(directory)).as(context).isEqualTo(foreign);
-        assertThat(setup(directory, input, with(args, "-force")).code()).as(context).isZero();
+        assertThat(setup(directory, input, with(args, "-force")).code())
+                .as(context)
+                .isZero();
         assertConfigures(directory, node, createsKey ? keyIn(directory) : key, bind.getValue());
         assertThat(contents(elsewhere)).isEqualTo(linked);
     }
@@ -173,25 +172,21 @@ class SetupCommandTest {
         switch (source) {
             case NONE -> {}
             case ARGUMENT -> args.add("-encrypt=" + key);
-            case FILE ->
-                    args.add("-encrypt=@" + Files.writeString(root.resolve("key"), key + "\n"));
+            case FILE -> args.add("-encrypt=@" + Files.writeString(root.resolve("key"), key + "\n"));
             case STDIN -> args.add("-encrypt=-");
         }
         return args;
     }
 
-    private static void assertConfigures(Path directory, Node node, String key, String address)
-            throws IOException {
+    private static void assertConfigures(Path directory, Node node, String key, String address) throws IOException {
         LoadedConfig loaded = load(directory);
         AgentConfig config = loaded.config();
         int count = node.servers.size();
         assertThat(loaded.errors()).isEmpty();
-        assertThat(loaded.warnings())
-                .allMatch(warning -> warning.matches(".*an even number.*|Node name.*"));
+        assertThat(loaded.warnings()).allMatch(warning -> warning.matches(".*an even number.*|Node name.*"));
         assertThat(config.node().server()).isEqualTo(node.isServer);
         assertThat(config.node().datacenter()).isEqualTo(node.datacenter);
-        assertThat(config.server().bootstrapExpect())
-                .isEqualTo(!node.isServer || count == 1 ? 0 : Math.max(1, count));
+        assertThat(config.server().bootstrapExpect()).isEqualTo(!node.isServer || count == 1 ? 0 : Math.max(1, count));
         assertThat(config.addresses().advertise()).isEqualTo(address);
         assertThat(config.gossip().retryJoin()).isEqualTo(node.servers);
         assertThat(keyIn(directory)).isEqualTo(key).hasSizeGreaterThanOrEqualTo(24);
@@ -206,23 +201,22 @@ class SetupCommandTest {
         assertThat(config.acl().tokens().persist()).isEqualTo(node.hasAcls);
         if (node.isServer) {
             assertThat(config.snapshotAgent().interval()).isEqualTo(Duration.ofHours(1));
-            assertThat(config.snapshotAgent().path().startsWith(config.node().dataDir())).isFalse();
+            assertThat(config.snapshotAgent().path().startsWith(config.node().dataDir()))
+                    .isFalse();
         }
 
         Path file = directory.resolve("00-setup.hcl");
         assertThat(LAUNCHER_SERVER.matcher(Files.readString(file)).find()).isEqualTo(node.isServer);
         PosixFileAttributes attributes = attributes(file);
         assertThat(PosixFilePermissions.toString(attributes.permissions()))
-                .isEqualTo(
-                        attributes.group().getName().equals("registry")
-                                ? "rw-r-----"
-                                : "rw-------");
+                .isEqualTo(attributes.group().getName().equals("registry") ? "rw-r-----" : "rw-------");
     }
 
-    private void assertPrintedCommandsJoin(
-            String output, Node first, List<String> servers, String key) throws IOException {
-        List<String> commands =
-                output.lines().filter(each -> each.startsWith("    registry setup ")).toList();
+    private void assertPrintedCommandsJoin(String output, Node first, List<String> servers, String key)
+            throws IOException {
+        List<String> commands = output.lines()
+                .filter(each -> each.startsWith("    registry setup "))
+                .toList();
         assertThat(commands).hasSize(2).noneMatch(command -> command.contains(key));
         assertThat(output.lines()).contains("    " + key);
         for (boolean isServer : List.of(true, false)) {
@@ -286,10 +280,7 @@ class SetupCommandTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     -acl | | Specify either -server or -client.
                     -server -client | | Specify either -server or -client.
                     -server -join=a b | | Separate the addresses in -join with commas.
@@ -306,8 +297,7 @@ class SetupCommandTest {
                     -server -force | {"Server": false} | other.json already configures an agent: it sets server.
                     -server | {"service": | other.json: unexpected end of JSON input
                     """)
-    void invalidInputIsReportedAndWritesNothing(String args, String otherFile, String error)
-            throws IOException {
+    void invalidInputIsReportedAndWritesNothing(String args, String otherFile, String error) throws IOException {
         if (otherFile != null) {
             Files.writeString(root.resolve("other.json"), otherFile);
         }
@@ -332,8 +322,7 @@ class SetupCommandTest {
 
     @Test
     void keepsEditedCommentsAndOverridesInOtherFiles() throws IOException {
-        List<String> args =
-                List.of("-client", "-acl", "-join=a", "-bind=10.0.0.1", "-encrypt=" + KEY);
+        List<String> args = List.of("-client", "-acl", "-join=a", "-bind=10.0.0.1", "-encrypt=" + KEY);
         setup(root, "", args);
         Path file = root.resolve("00-setup.hcl");
         Files.writeString(file, "# Rack 4\n" + Files.readString(file));

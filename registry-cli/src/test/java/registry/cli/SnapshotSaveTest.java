@@ -23,12 +23,11 @@ class SnapshotSaveTest {
         Path file = Files.writeString(dir.resolve("backup.snap"), "earlier");
 
         try (var line = new CommandLine().on("GET /v1/snapshot", 200, archive.toByteArray())) {
-            List<String> operations =
-                    FileSyncs.during(
-                            dir,
-                            () ->
-                                    assertThat(line.run("snapshot", "save", file.toString()).err())
-                                            .isEmpty());
+            List<String> operations = FileSyncs.during(
+                    dir,
+                    () -> assertThat(line.run("snapshot", "save", file.toString())
+                                    .err())
+                            .isEmpty());
 
             assertThat(operations).endsWith("sync backup.snap.unverified", "sync .");
         }

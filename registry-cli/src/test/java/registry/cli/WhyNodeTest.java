@@ -12,8 +12,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests how {@code why} resolves a name, and what it reports about a node. */
 class WhyNodeTest {
-    private static final String SUMMARY =
-            """
+    private static final String SUMMARY = """
             {"State":"down","Leader":true,"Complete":true,
              "Problems":[
               {"Subject":"node","Name":"gone","State":"down","Title":"Node gone has left","Services":["db"]},
@@ -23,7 +22,8 @@ class WhyNodeTest {
                               {"Name":"web","State":"degraded","Title":"web is degraded"}]}
             """;
 
-    @AutoClose private CommandLine line;
+    @AutoClose
+    private CommandLine line;
 
     @BeforeEach
     void start() throws IOException {
@@ -44,10 +44,7 @@ class WhyNodeTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     db        | 2 | db is down                               | ''
                     -node=db  | 0 | Node db is healthy: 0 instances, 1 check | ''
                     gone      | 2 | Node gone has left                       | ''
@@ -58,8 +55,7 @@ class WhyNodeTest {
                     other     | 3 | other: no service or node has this name  | ''
                     -node=wbe | 3 | Node wbe was not found                   | ''
                     """)
-    void explainsServiceOrElseNodeOrElseSuggestsName(
-            String argument, int code, String firstLine, String error) {
+    void explainsServiceOrElseNodeOrElseSuggestsName(String argument, int code, String firstLine, String error) {
         var result = line.run("why", argument);
         assertThat(result.out().lines()).first().isEqualTo(firstLine);
         assertThat(result.err().strip()).isEqualTo(error);
@@ -69,15 +65,12 @@ class WhyNodeTest {
 
     @ParameterizedTest
     @CsvSource({"s1, critical, 1, Server s1 is unreachable", "s2, passing, 0, Node s2 is healthy"})
-    void showsProblemOfServersOnlyForFailedServer(
-            String name, String status, int code, String text) {
-        String summary =
-                """
+    void showsProblemOfServersOnlyForFailedServer(String name, String status, int code, String text) {
+        String summary = """
                 {"State":"degraded","Leader":true,"Complete":true,"Problems":[
                  {"ID":"servers","Subject":"servers","Name":"","State":"degraded","Title":"Server s1 is unreachable"}]}
                 """;
-        String node =
-                """
+        String node = """
                 {"Services":[{"Service":"consul"}],"Checks":[{"CheckID":"serfHealth","Status":"%s"}]}
                 """;
         line.on("GET /v1/health/summary", 200, summary)

@@ -19,8 +19,8 @@ import registry.haproxy.render.ConfigFile;
 import registry.haproxy.render.ConfigRenderer;
 
 /**
- * The {@code check} command, which validates the configuration file and the HAProxy configuration
- * generated from it. It does not change any file that is in use.
+ * The {@code check} command, which validates the configuration file and the HAProxy configuration generated from it. It
+ * does not change any file that is in use.
  */
 final class CheckCommand {
     private CheckCommand() {}
@@ -38,8 +38,7 @@ final class CheckCommand {
         for (PublishRule rule : baseConfig.publish()) {
             dummyServices.add(new Match(rule.name(), "check-" + dummyServices.size()));
         }
-        ControllerConfig config =
-                PublishedServices.withPublished(baseConfig, dummyServices, Map.of());
+        ControllerConfig config = PublishedServices.withPublished(baseConfig, dummyServices, Map.of());
         SocketPaths.validateGenerated(config);
         String problem = ConfigFile.validationError(config);
         if (problem != null) {
@@ -49,20 +48,18 @@ final class CheckCommand {
         System.out.println(file + " is valid: services=" + baseConfig.services().size());
         var renderer = new ConfigRenderer(config);
         config.services().stream()
-                .filter(service ->
-                        renderer.usesBalanceFirst(service) && !service.balancing().singleWriter())
-                .forEach(service ->
-                        System.err.printf(
-                                "%s: warning: services.%s: with \"balance first\", each HAProxy may "
-                                        + "choose a different instance; use \"single_writer: true\" instead%n",
-                                file, service.key()));
+                .filter(service -> renderer.usesBalanceFirst(service)
+                        && !service.balancing().singleWriter())
+                .forEach(service -> System.err.printf(
+                        "%s: warning: services.%s: with \"balance first\", each HAProxy may "
+                                + "choose a different instance; use \"single_writer: true\" instead%n",
+                        file, service.key()));
         baseConfig.services().stream()
                 .filter(service -> isUnreachable(baseConfig, service))
-                .forEach(service ->
-                        System.err.printf(
-                                "%s: warning: services.%s: no frontend sends traffic to this service; "
-                                        + "set bind, add a route, or select it with use_backend%n",
-                                file, service.key()));
+                .forEach(service -> System.err.printf(
+                        "%s: warning: services.%s: no frontend sends traffic to this service; "
+                                + "set bind, add a route, or select it with use_backend%n",
+                        file, service.key()));
         if (config.haproxy().installation().masterSocket() == null
                 && config.services().stream().anyMatch(each -> each.balancing().singleWriter())) {
             System.err.printf(
@@ -78,9 +75,7 @@ final class CheckCommand {
             CatalogWatches.fetch(hasRuleFilters ? config : baseConfig);
             return 0;
         } catch (IOException e) {
-            String message =
-                    DurableFiles.explain(e)
-                            .replaceFirst("services\\.\\S+:check-(\\d+)", "publish[$1]");
+            String message = DurableFiles.explain(e).replaceFirst("services\\.\\S+:check-(\\d+)", "publish[$1]");
             boolean isInvalidFilter = e instanceof CatalogWatches.InvalidFilterException;
             String warning = isInvalidFilter ? "" : "warning: ";
             System.err.println(file + ": " + warning + message);
@@ -90,11 +85,9 @@ final class CheckCommand {
 
     /** Returns whether no generated or user-written line can select the service's backend. */
     private static boolean isUnreachable(ControllerConfig config, ServiceConfig service) {
-        Stream<String> userLines =
-                Stream.concat(
-                        config.frontends().stream().flatMap(each -> each.frontend().stream()),
-                        config.services().stream()
-                                .flatMap(each -> each.listener().lines().stream()));
+        Stream<String> userLines = Stream.concat(
+                config.frontends().stream().flatMap(each -> each.frontend().stream()),
+                config.services().stream().flatMap(each -> each.listener().lines().stream()));
         return service.listener().bind().isEmpty()
                 && service.routes().isEmpty()
                 && config.haproxy().generated().template() == null
@@ -103,10 +96,10 @@ final class CheckCommand {
                         .files()
                         .equals(List.of(config.haproxy().installation().config()))
                 && config.services().stream()
-                        .noneMatch(other -> service.key().equals(other.failover().standby()))
-                && config.frontends().stream()
-                        .noneMatch(each -> service.key().equals(each.defaultService()))
-                && userLines.noneMatch(line ->
-                        line.contains("_backend " + service.key()) || line.contains("_backend %"));
+                        .noneMatch(
+                                other -> service.key().equals(other.failover().standby()))
+                && config.frontends().stream().noneMatch(each -> service.key().equals(each.defaultService()))
+                && userLines.noneMatch(
+                        line -> line.contains("_backend " + service.key()) || line.contains("_backend %"));
     }
 }

@@ -13,10 +13,7 @@ import registry.haproxy.runtime.SlotChange;
 import registry.haproxy.runtime.Worker;
 import registry.haproxy.runtime.WorkerApi;
 
-/**
- * The {@code dry-run} command, which prints the configuration and commands that {@code run} would
- * apply.
- */
+/** The {@code dry-run} command, which prints the configuration and commands that {@code run} would apply. */
 final class DryRunCommand {
     private DryRunCommand() {}
 
@@ -25,8 +22,9 @@ final class DryRunCommand {
         var desired = CatalogWatches.fetch(config);
         Path socket = config.haproxy().installation().socket();
         Worker worker;
-        try (RuntimeApi.Session session =
-                WorkerApi.of(socket, config.haproxy().installation().masterSocket()).connect()) {
+        try (RuntimeApi.Session session = WorkerApi.of(
+                        socket, config.haproxy().installation().masterSocket())
+                .connect()) {
             worker = Worker.read(session, config);
         } catch (IOException e) {
             worker = null;
@@ -41,13 +39,11 @@ final class DryRunCommand {
         }
         printCommands(plan.changes());
         plan.handovers().forEach(handover -> printCommands(handover.additions()));
-        System.out.println(
-                plan.needsReload() ? "# A reload is required." : "# No reload is required.");
+        System.out.println(plan.needsReload() ? "# A reload is required." : "# No reload is required.");
         return 0;
     }
 
     private static void printCommands(List<SlotChange> changes) {
-        changes.forEach(
-                change -> change.commands().forEach(command -> System.out.println(command.text())));
+        changes.forEach(change -> change.commands().forEach(command -> System.out.println(command.text())));
     }
 }

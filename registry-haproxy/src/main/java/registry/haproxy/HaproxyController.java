@@ -33,10 +33,7 @@ import registry.haproxy.status.ReportPublisher.Ending;
 import registry.haproxy.status.StatusBoard;
 import registry.haproxy.status.StatusServer;
 
-/**
- * The top-level object of a running {@code registry-haproxy} process. It creates, starts and stops
- * all components.
- */
+/** The top-level object of a running {@code registry-haproxy} process. It creates, starts and stops all components. */
 final class HaproxyController implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(HaproxyController.class);
 
@@ -54,8 +51,7 @@ final class HaproxyController implements AutoCloseable {
 
     private final @Nullable HaproxyProcess process;
     private final @Nullable StatusServer statusServer;
-    private final SystemdNotifier notifier =
-            SystemdNotifier.ofThisProcess(warning -> log.warn("{}", warning));
+    private final SystemdNotifier notifier = SystemdNotifier.ofThisProcess(warning -> log.warn("{}", warning));
     private final StatusBoard board;
     private final ReportPublisher publisher;
     private volatile boolean failed;
@@ -68,11 +64,10 @@ final class HaproxyController implements AutoCloseable {
      *
      * @param supervise whether the controller starts and stops HAProxy
      * @param haproxyOutput the destination for the output of a supervised HAProxy
-     * @throws IOException if the data directory is unusable or locked by another controller, or the
-     *     metrics address cannot be bound
+     * @throws IOException if the data directory is unusable or locked by another controller, or the metrics address
+     *     cannot be bound
      */
-    HaproxyController(ControllerConfig config, boolean supervise, Redirect haproxyOutput)
-            throws IOException {
+    HaproxyController(ControllerConfig config, boolean supervise, Redirect haproxyOutput) throws IOException {
         SocketPaths.validateGenerated(config);
         Path masterSocket = masterSocket(config, supervise);
         if (supervise && masterSocket != null) {
@@ -83,10 +78,9 @@ final class HaproxyController implements AutoCloseable {
         Files.createDirectories(dataDir);
         lockFile = lock(dataDir);
         HaproxyConfig haproxy = config.haproxy();
-        process =
-                supervise && masterSocket != null
-                        ? new HaproxyProcess(haproxy, masterSocket, haproxyOutput, Clock.SYSTEM)
-                        : null;
+        process = supervise && masterSocket != null
+                ? new HaproxyProcess(haproxy, masterSocket, haproxyOutput, Clock.SYSTEM)
+                : null;
         board = new StatusBoard(dataDir);
         InetSocketAddress listen = config.listen();
         statusServer = listen == null ? null : new StatusServer(listen, board);
@@ -94,26 +88,16 @@ final class HaproxyController implements AutoCloseable {
         RuntimeApi worker = WorkerApi.of(haproxy.installation().socket(), masterSocket);
         var probe = new HaproxyProbe(haproxy, worker, masterSocket, process);
         catalogWatches = new CatalogWatches(desired, _ -> wakeReconciler(), Clock.SYSTEM);
-        reconciler =
-                new Reconciler(
-                        config,
-                        desired,
-                        catalogWatches::watch,
-                        probe,
-                        board,
-                        Clock.SYSTEM,
-                        this::onPass,
-                        this::onCrash);
-        publisher =
-                new ReportPublisher(dataDir, catalogWatches::clients, board::latest, Clock.SYSTEM);
-        published =
-                new PublishedServices(
-                        config,
-                        desired,
-                        catalogWatches::clients,
-                        reconciler::updateConfig,
-                        probe::reloadRequests,
-                        Clock.SYSTEM);
+        reconciler = new Reconciler(
+                config, desired, catalogWatches::watch, probe, board, Clock.SYSTEM, this::onPass, this::onCrash);
+        publisher = new ReportPublisher(dataDir, catalogWatches::clients, board::latest, Clock.SYSTEM);
+        published = new PublishedServices(
+                config,
+                desired,
+                catalogWatches::clients,
+                reconciler::updateConfig,
+                probe::reloadRequests,
+                Clock.SYSTEM);
         published.updateConfig(config);
         publishWatch = Thread.ofVirtual().name("published-services").unstarted(published);
     }
@@ -124,18 +108,13 @@ final class HaproxyController implements AutoCloseable {
 
     private static @Nullable Path masterSocket(ControllerConfig config, boolean supervise) {
         Path configured = config.haproxy().installation().masterSocket();
-        return configured == null && supervise
-                ? config.dataDir().resolve("haproxy-master.sock")
-                : configured;
+        return configured == null && supervise ? config.dataDir().resolve("haproxy-master.sock") : configured;
     }
 
     /** Locks the data directory, because two controllers would undo each other's changes. */
     static FileChannel lock(Path dataDir) throws IOException {
         FileChannel channel =
-                FileChannel.open(
-                        dataDir.resolve(LOCK_FILE),
-                        StandardOpenOption.CREATE,
-                        StandardOpenOption.WRITE);
+                FileChannel.open(dataDir.resolve(LOCK_FILE), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
         try {
             if (channel.tryLock(OWNER_BYTE, 1, false) != null) {
                 channel.lock(RUNNING_BYTE, 1, false);
@@ -148,9 +127,7 @@ final class HaproxyController implements AutoCloseable {
         throw new IOException("another registry-haproxy is already using data_dir " + dataDir);
     }
 
-    /**
-     * Returns whether a controller uses the directory. Unlike a PID, this works across containers.
-     */
+    /** Returns whether a controller uses the directory. Unlike a PID, this works across containers. */
     static boolean isRunning(Path dataDir) throws IOException {
         try (FileChannel channel = FileChannel.open(dataDir.resolve(LOCK_FILE))) {
             return channel.tryLock(RUNNING_BYTE, 1, true) == null;
@@ -173,9 +150,8 @@ final class HaproxyController implements AutoCloseable {
     }
 
     /**
-     * Handles an unexpected error, such as running out of memory. If HAProxy runs independently,
-     * the controller stops. If it supervises HAProxy, it keeps trying instead, because stopping
-     * would also stop HAProxy.
+     * Handles an unexpected error, such as running out of memory. If HAProxy runs independently, the controller stops.
+     * If it supervises HAProxy, it keeps trying instead, because stopping would also stop HAProxy.
      */
     private void onCrash(Throwable error) {
         failed = true;
@@ -190,17 +166,15 @@ final class HaproxyController implements AutoCloseable {
     }
 
     /**
-     * Applies a new configuration. Changes to the paths or the metrics address are logged and take
-     * effect only after a restart. The running components keep using the original paths, so the
-     * generated HAProxy configuration must use them too.
+     * Applies a new configuration. Changes to the paths or the metrics address are logged and take effect only after a
+     * restart. The running components keep using the original paths, so the generated HAProxy configuration must use
+     * them too.
      */
     void updateConfig(ControllerConfig config) {
         notifier.reloading();
         List<String> ignoredKeys = config.changedStartupKeys(startupConfig);
         if (!ignoredKeys.isEmpty()) {
-            log.warn(
-                    "some configuration changes need a restart to take effect: keys={}",
-                    ignoredKeys);
+            log.warn("some configuration changes need a restart to take effect: keys={}", ignoredKeys);
         }
         published.updateConfig(config.withStartupSettingsOf(startupConfig));
         notifier.reloaded();

@@ -18,8 +18,8 @@ import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.InvalidConfigException;
 
 /**
- * The entry point of {@code registry-haproxy}. The exit code is 0 on success, 1 if the command
- * failed, and 2 for invalid arguments or an invalid configuration.
+ * The entry point of {@code registry-haproxy}. The exit code is 0 on success, 1 if the command failed, and 2 for
+ * invalid arguments or an invalid configuration.
  */
 public final class HaproxyMain {
     static final int EXIT_FAILURE = 1;
@@ -32,12 +32,11 @@ public final class HaproxyMain {
         int run(Flags flags) throws IOException, InterruptedException;
     }
 
-    private static final Map<String, Action> ACTIONS =
-            Map.of(
-                    "run", RunCommand::run,
-                    "dry-run", DryRunCommand::run,
-                    "check", CheckCommand::run,
-                    "status", StatusCommand::run);
+    private static final Map<String, Action> ACTIONS = Map.of(
+            "run", RunCommand::run,
+            "dry-run", DryRunCommand::run,
+            "check", CheckCommand::run,
+            "status", StatusCommand::run);
 
     private static final Map<String, String> ALIASES = Map.of("dry", "dry-run");
 
@@ -50,11 +49,8 @@ public final class HaproxyMain {
         Security.setProperty("networkaddress.cache.ttl", "0");
         Security.setProperty("networkaddress.cache.negative.ttl", "0");
         if (args.length > 0 && args[0].equals("run")) {
-            AsyncLogStream.replaceStandardOutputs(lines ->
-                    LoggerFactory.getLogger(HaproxyMain.class)
-                            .warn(
-                                    "dropped log lines because the output was blocked: count={}",
-                                    lines));
+            AsyncLogStream.replaceStandardOutputs(lines -> LoggerFactory.getLogger(HaproxyMain.class)
+                    .warn("dropped log lines because the output was blocked: count={}", lines));
         }
         System.exit(execute(args));
     }
@@ -104,12 +100,10 @@ public final class HaproxyMain {
     static ControllerConfig readConfig(Flags flags) {
         Level level = Level.toLevel(flags.get("log-level", "info"), null);
         if (level == null) {
-            throw new InvalidConfigException(
-                    "-log-level: \"%s\" is not one of trace, debug, info, warn, error"
-                            .formatted(flags.get("log-level")));
+            throw new InvalidConfigException("-log-level: \"%s\" is not one of trace, debug, info, warn, error"
+                    .formatted(flags.get("log-level")));
         }
-        ((ch.qos.logback.classic.Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME))
-                .setLevel(level);
+        ((ch.qos.logback.classic.Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME)).setLevel(level);
         return ConfigReader.read(
                 configFile(flags), Path.of(flags.get("as", configFile(flags).toString())));
     }

@@ -7,13 +7,9 @@ import registry.common.cli.HelpPages;
 import registry.common.cli.MarkdownReference;
 import registry.common.os.TextFiles;
 
-/**
- * Prints the manual page ({@code man}), the command reference ({@code markdown}) or the bash
- * completion script.
- */
+/** Prints the manual page ({@code man}), the command reference ({@code markdown}) or the bash completion script. */
 final class ManualPages {
-    static final HelpPages PAGES =
-            new HelpPages(HaproxyMain.class, HaproxyMain.PROGRAM, HaproxyMain.COMMANDS);
+    static final HelpPages PAGES = new HelpPages(HaproxyMain.class, HaproxyMain.PROGRAM, HaproxyMain.COMMANDS);
 
     private static final String INTRODUCTION =
             "Each command also prints this information with `-h`. The configuration file is described in [registry-haproxy configuration](haproxy-configuration.md).";
@@ -25,12 +21,8 @@ final class ManualPages {
                 switch (args[0]) {
                     case "man" -> PAGES.manual();
                     case "markdown" ->
-                            new MarkdownReference(HaproxyMain.PROGRAM, HaproxyMain.COMMANDS)
-                                    .render(
-                                            INTRODUCTION,
-                                            Map.of(
-                                                    "Commands",
-                                                    HaproxyMain.COMMANDS.subcommands("")));
+                        new MarkdownReference(HaproxyMain.PROGRAM, HaproxyMain.COMMANDS)
+                                .render(INTRODUCTION, Map.of("Commands", HaproxyMain.COMMANDS.subcommands("")));
                     default -> completion();
                 });
     }
@@ -43,12 +35,10 @@ final class ManualPages {
                     HaproxyMain.COMMANDS.flags(command).names().stream().map(name -> "-" + name);
             cases.append(completionCase(command, flags));
         }
-        return TextFiles.resource(HaproxyMain.class, "completion.bash")
-                .replace("# @COMMANDS@\n", cases);
+        return TextFiles.resource(HaproxyMain.class, "completion.bash").replace("# @COMMANDS@\n", cases);
     }
 
     private static String completionCase(String command, Stream<String> words) {
-        return "        '%s') words='%s' ;;\n"
-                .formatted(command, words.sorted().collect(Collectors.joining(" ")));
+        return "        '%s') words='%s' ;;\n".formatted(command, words.sorted().collect(Collectors.joining(" ")));
     }
 }

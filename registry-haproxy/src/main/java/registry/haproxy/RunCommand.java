@@ -10,9 +10,7 @@ import registry.common.os.SignalHandler;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.InvalidConfigException;
 
-/**
- * The {@code run} command, which runs the controller until the process receives a signal to stop.
- */
+/** The {@code run} command, which runs the controller until the process receives a signal to stop. */
 final class RunCommand {
     private static final Logger log = LoggerFactory.getLogger(RunCommand.class);
 
@@ -23,8 +21,7 @@ final class RunCommand {
         onSignal("HUP", () -> reloadConfig(flags, started.join()));
         onSignal("USR1", () -> log.info("status report: {}", started.join().report()));
         ControllerConfig config = HaproxyMain.readConfig(flags);
-        var controller =
-                new HaproxyController(config, flags.isOn("exec"), ProcessBuilder.Redirect.INHERIT);
+        var controller = new HaproxyController(config, flags.isOn("exec"), ProcessBuilder.Redirect.INHERIT);
         Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().unstarted(() -> stop(controller)));
         controller.start();
         started.complete(controller);
@@ -42,10 +39,7 @@ final class RunCommand {
         try {
             SignalHandler.install(signal, action);
         } catch (ReflectiveOperationException e) {
-            log.warn(
-                    "failed to install signal handler: signal={} error=\"{}\"",
-                    signal,
-                    e.toString());
+            log.warn("failed to install signal handler: signal={} error=\"{}\"", signal, e.toString());
         }
     }
 

@@ -17,8 +17,7 @@ import registry.haproxy.runtime.WorkerApi;
 import registry.haproxy.status.StatusBoard;
 
 /**
- * The {@code status} command, which prints the controller's last report. It exits with 1 in any of
- * these cases:
+ * The {@code status} command, which prints the controller's last report. It exits with 1 in any of these cases:
  *
  * <ul>
  *   <li>The controller is not running, or HAProxy is not responding or not in sync.
@@ -36,11 +35,11 @@ final class StatusCommand {
         boolean ok = HaproxyController.isRunning(config.dataDir());
         String running = report == null ? "starting" : "pid=" + report.pid();
         printLine(
-                "registry-haproxy: %s reloads=%s",
-                ok ? running : "not running", report == null ? 0 : report.reloads());
+                "registry-haproxy: %s reloads=%s", ok ? running : "not running", report == null ? 0 : report.reloads());
         Path socket = config.haproxy().installation().socket();
-        try (RuntimeApi.Session session =
-                WorkerApi.of(socket, config.haproxy().installation().masterSocket()).connect()) {
+        try (RuntimeApi.Session session = WorkerApi.of(
+                        socket, config.haproxy().installation().masterSocket())
+                .connect()) {
             printLine("haproxy: running config_version=%s", Worker.readVersion(session));
         } catch (IOException e) {
             printLine("haproxy: not responding on %s: %s", socket, DurableFiles.explain(e));
@@ -60,8 +59,7 @@ final class StatusCommand {
             printLine("last error: %s at=%s", report.lastError(), report.lastErrorAt());
         }
         report.unpublishedServices().forEach(item -> printLine("not published: %s", item));
-        report.expiringCertificates()
-                .forEach((file, expiry) -> printLine("certificate: %s expires=%s", file, expiry));
+        report.expiringCertificates().forEach((file, expiry) -> printLine("certificate: %s expires=%s", file, expiry));
         boolean ok = report.problem() == null && report.inSync();
         for (Backend backend : report.services()) {
             ok &= printService(backend);
@@ -92,16 +90,13 @@ final class StatusCommand {
         if (backend.error() != null) {
             printLine("  query error: %s", backend.error());
         }
-        backend.unresolvedHosts()
-                .forEach(host -> printLine("  failed to resolve host name: %s", host));
+        backend.unresolvedHosts().forEach(host -> printLine("  failed to resolve host name: %s", host));
         // Report a failure if every instance was skipped. In that case, the service has registered
         // instances, but HAProxy has no server for it.
         boolean ok = backend.instances() > 0 || backend.skipped() == 0;
         for (Difference item : backend.differences()) {
             if (item.state() != ServerState.DOWN) {
-                printLine(
-                        "  %s %s %s %s",
-                        item.state().jsonValue(), item.server(), item.address(), item.reason());
+                printLine("  %s %s %s %s", item.state().jsonValue(), item.server(), item.address(), item.reason());
                 ok &= item.state() == ServerState.SKIPPED;
             }
         }

@@ -16,9 +16,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ServerSocketFactory;
 
-/**
- * An HTTP server that responds to every request with its name, and that can simulate being killed.
- */
+/** An HTTP server that responds to every request with its name, and that can simulate being killed. */
 final class BackendServer implements AutoCloseable {
     private final String name;
     private final int port;
@@ -50,8 +48,7 @@ final class BackendServer implements AutoCloseable {
         this(name, new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), sockets, delay);
     }
 
-    BackendServer(
-            String name, InetSocketAddress address, ServerSocketFactory sockets, Duration delay)
+    BackendServer(String name, InetSocketAddress address, ServerSocketFactory sockets, Duration delay)
             throws IOException {
         this.name = name;
         this.delay = delay;
@@ -128,13 +125,12 @@ final class BackendServer implements AutoCloseable {
                     released.await();
                 }
                 boolean close = text.contains("connection: close");
-                String reply =
-                        (isCheck && failsChecks ? "HTTP/1.1 503 Replica" : "HTTP/1.1 200 OK")
-                                + "\r\nContent-Length: "
-                                + name.length()
-                                + (close ? "\r\nConnection: close" : "")
-                                + "\r\n\r\n"
-                                + name;
+                String reply = (isCheck && failsChecks ? "HTTP/1.1 503 Replica" : "HTTP/1.1 200 OK")
+                        + "\r\nContent-Length: "
+                        + name.length()
+                        + (close ? "\r\nConnection: close" : "")
+                        + "\r\n\r\n"
+                        + name;
                 socket.getOutputStream().write(reply.getBytes(StandardCharsets.US_ASCII));
                 if (close) {
                     return;

@@ -29,9 +29,9 @@ import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 
 /**
- * Edits {@code publish} and {@code services} while a client sends requests through a real HAProxy.
- * Each response must be the one that a model of the routing guide gives for the running or the new
- * configuration, even if the reload fails.
+ * Edits {@code publish} and {@code services} while a client sends requests through a real HAProxy. Each response must
+ * be the one that a model of the routing guide gives for the running or the new configuration, even if the reload
+ * fails.
  */
 final class ConfigEditsTest extends ControllerFixture {
     private static final long SEED = Long.getLong("registry.seed", 1);
@@ -42,18 +42,11 @@ final class ConfigEditsTest extends ControllerFixture {
 
     // A route or request is a host followed by a path. Most of the routes overlap.
     private static final List<String> PATTERNS =
-            List.of(
-                    "{name}.org/",
-                    "{name}.org/api/",
-                    "{name}.test/",
-                    "api.org/{name}/",
-                    "*/{name}/");
-    private static final List<String> ROUTES =
-            List.of("shop.org/", "shop.org/api/", "*.org/", "*.org/shop/", "*/api/");
-    private static final List<String> REQUESTS =
-            Stream.of("shop.org", "api.org", "www.org", "shop.test")
-                    .flatMap(host -> Stream.of(host + "/", host + "/api/", host + "/shop/"))
-                    .toList();
+            List.of("{name}.org/", "{name}.org/api/", "{name}.test/", "api.org/{name}/", "*/{name}/");
+    private static final List<String> ROUTES = List.of("shop.org/", "shop.org/api/", "*.org/", "*.org/shop/", "*/api/");
+    private static final List<String> REQUESTS = Stream.of("shop.org", "api.org", "www.org", "shop.test")
+            .flatMap(host -> Stream.of(host + "/", host + "/api/", host + "/shop/"))
+            .toList();
 
     private record Rule(String tag, String pattern, String version) {}
 
@@ -77,26 +70,27 @@ final class ConfigEditsTest extends ControllerFixture {
                 }
             }
             return Stream.of(host(request), host(request).replaceFirst("\\w+", "*"), "*")
-                    .flatMap(host ->
-                            routes.keySet().stream()
-                                    .filter((host + path(request))::startsWith)
-                                    .sorted(Comparator.comparingInt(String::length).reversed()))
+                    .flatMap(host -> routes.keySet().stream()
+                            .filter((host + path(request))::startsWith)
+                            .sorted(Comparator.comparingInt(String::length).reversed()))
                     .findFirst()
                     .map(routes::get)
                     .orElse("fallback");
         }
 
         private boolean mayUse(String host, String service) {
-            List<String> owners =
-                    entries.stream()
-                            .filter(each -> host(each.route()).equals(host))
-                            .map(Entry::service)
-                            .toList();
+            List<String> owners = entries.stream()
+                    .filter(each -> host(each.route()).equals(host))
+                    .map(Entry::service)
+                    .toList();
             return owners.isEmpty() || owners.contains(service);
         }
 
         boolean isValid() {
-            return rules.stream().map(each -> each.tag() + each.pattern()).distinct().count()
+            return rules.stream()
+                                    .map(each -> each.tag() + each.pattern())
+                                    .distinct()
+                                    .count()
                             == rules.size()
                     && entries.stream().map(Entry::key).distinct().count() == entries.size()
                     && entries.stream().map(Entry::route).distinct().count() == entries.size();
@@ -187,10 +181,7 @@ final class ConfigEditsTest extends ControllerFixture {
         // A selector also applies while the reload for an unrelated rule fails.
         var unrelated = new Rule("public", "{name}.test/", "v1");
         Config next = withEntry("v1", "shop.org/api/");
-        apply(
-                new Config(List.of(unrelated, next.rules().getFirst()), next.entries()),
-                Fault.INVALID,
-                false);
+        apply(new Config(List.of(unrelated, next.rules().getFirst()), next.entries()), Fault.INVALID, false);
 
         awaitCondition(() -> send("shop.org/").startsWith("shopv1"));
         assertThat(loadedVersion()).isEqualTo(version);
@@ -218,9 +209,7 @@ final class ConfigEditsTest extends ControllerFixture {
     void restartDuringFailingReloadKeepsRunningConfiguration() throws IOException {
         begin(Config.of(new Rule("public", "{name}.org/", "v1")));
         Config promoted =
-                Config.of(
-                        new Rule("public", "{name}.org/", "v2"),
-                        new Rule("public", "{name}.org/api/", "v1"));
+                Config.of(new Rule("public", "{name}.org/", "v2"), new Rule("public", "{name}.org/api/", "v1"));
         submit(promoted, Fault.PORT_IN_USE, false);
         await().until(() -> file().contains("frontend extra") || status().contains("not load"));
 
@@ -286,12 +275,7 @@ final class ConfigEditsTest extends ControllerFixture {
         List<Rule> rules = new ArrayList<>(config.rules());
         List<Entry> entries = new ArrayList<>(config.entries());
         var rule = new Rule(pick(TAGS), pick(PATTERNS), pick(VERSIONS));
-        var entry =
-                new Entry(
-                        pick(List.of("one", "two", "three")),
-                        pick(ROUTES),
-                        pick(SERVICES),
-                        pick(VERSIONS));
+        var entry = new Entry(pick(List.of("one", "two", "three")), pick(ROUTES), pick(SERVICES), pick(VERSIONS));
         switch (random.nextInt(8)) {
             case 0, 1 -> rules.add(random.nextInt(rules.size() + 1), rule);
             case 2 -> entries.add(random.nextInt(entries.size() + 1), entry);
@@ -304,18 +288,16 @@ final class ConfigEditsTest extends ControllerFixture {
                 Collections.shuffle(entries, random);
             }
             case 5, 6 ->
-                    rules.replaceAll(old ->
-                            new Rule(
-                                    sometimes(rule.tag(), old.tag()),
-                                    sometimes(rule.pattern(), old.pattern()),
-                                    sometimes(rule.version(), old.version())));
+                rules.replaceAll(old -> new Rule(
+                        sometimes(rule.tag(), old.tag()),
+                        sometimes(rule.pattern(), old.pattern()),
+                        sometimes(rule.version(), old.version())));
             default ->
-                    entries.replaceAll(old ->
-                            new Entry(
-                                    sometimes(entry.key(), old.key()),
-                                    sometimes(entry.route(), old.route()),
-                                    sometimes(entry.service(), old.service()),
-                                    sometimes(entry.version(), old.version())));
+                entries.replaceAll(old -> new Entry(
+                        sometimes(entry.key(), old.key()),
+                        sometimes(entry.route(), old.route()),
+                        sometimes(entry.service(), old.service()),
+                        sometimes(entry.version(), old.version())));
         }
         return new Config(rules, entries);
     }
@@ -387,13 +369,10 @@ final class ConfigEditsTest extends ControllerFixture {
 
     /** Waits until only the latest instances respond, and allows only these configurations. */
     private void awaitResponsesOf(List<Config> configs) {
-        awaitCondition(() ->
-                REQUESTS.stream()
-                        .allMatch(request -> {
-                            String response = send(request);
-                            return isSelected(request, response, configs)
-                                    && response.matches("fallback|.*#" + generation);
-                        }));
+        awaitCondition(() -> REQUESTS.stream().allMatch(request -> {
+            String response = send(request);
+            return isSelected(request, response, configs) && response.matches("fallback|.*#" + generation);
+        }));
         synchronized (this) {
             allowed = configs;
         }
@@ -421,8 +400,7 @@ final class ConfigEditsTest extends ControllerFixture {
     /** Returns the name of the instance that responds, or else the error. */
     private String send(String request) {
         try {
-            return httpGet(frontend, host(request), path(request))
-                    .replaceFirst("(?s)^HTTP/1.1 200.*\n", "");
+            return httpGet(frontend, host(request), path(request)).replaceFirst("(?s)^HTTP/1.1 200.*\n", "");
         } catch (IOException e) {
             return e.toString();
         }
@@ -446,30 +424,18 @@ final class ConfigEditsTest extends ControllerFixture {
 
     /** Each fault contains a new number, so that it results in a new configuration version. */
     private ControllerConfig parse(Config config, Fault fault) {
-        var text =
-                new StringBuilder(
-                        """
+        var text = new StringBuilder("""
                         agents: %s
                         data_dir: data
                         haproxy: {config: haproxy.cfg, socket: ha.sock, master_socket: master.sock, binary: %s}
                         frontends:
                           web: {bind: "127.0.0.1:%d", default: %s}
-                        """
-                                .formatted(
-                                        registry.uri(),
-                                        RealHaproxy.binary(),
-                                        frontend,
-                                        defaultKey));
+                        """.formatted(registry.uri(), RealHaproxy.binary(), frontend, defaultKey));
         if (fault == Fault.PORT_IN_USE) {
-            text.append(
-                    "  extra%d: {bind: '127.0.0.1:%d'}\n"
-                            .formatted(log.size(), usedPort.getLocalPort()));
+            text.append("  extra%d: {bind: '127.0.0.1:%d'}\n".formatted(log.size(), usedPort.getLocalPort()));
         }
-        text.append(
-                "services:\n  %s: {service: fallback, check: {type: none}%s}\n"
-                        .formatted(
-                                defaultKey,
-                                fault == Fault.INVALID ? ", backend: typo" + log.size() : ""));
+        text.append("services:\n  %s: {service: fallback, check: {type: none}%s}\n"
+                .formatted(defaultKey, fault == Fault.INVALID ? ", backend: typo" + log.size() : ""));
         for (Entry entry : config.entries()) {
             text.append(
                     "  %s: {service: %s, meta: {version: %s}, route: {frontend: web, hosts: '%s', paths: '%s'}, check: {type: none}}\n"
@@ -484,11 +450,7 @@ final class ConfigEditsTest extends ControllerFixture {
         for (Rule rule : config.rules()) {
             text.append(
                     "  - {tag: %s, meta: {version: %s}, frontend: web, host: '%s', path: '%s', check: {type: none}}\n"
-                            .formatted(
-                                    rule.tag(),
-                                    rule.version(),
-                                    host(rule.pattern()),
-                                    path(rule.pattern())));
+                            .formatted(rule.tag(), rule.version(), host(rule.pattern()), path(rule.pattern())));
         }
         return ConfigReader.parse(directory.resolve("input.yaml"), text.toString());
     }

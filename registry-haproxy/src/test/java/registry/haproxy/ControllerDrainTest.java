@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Test;
 import registry.haproxy.runtime.MasterCli;
 
 /**
- * Tests how the controller applies instance changes to HAProxy: adding, draining, removing and
- * replacing instances, and changing their weights.
+ * Tests how the controller applies instance changes to HAProxy: adding, draining, removing and replacing instances, and
+ * changing their weights.
  */
 @Tag("verify")
 final class ControllerDrainTest extends ControllerFixture {
@@ -40,8 +40,7 @@ final class ControllerDrainTest extends ControllerFixture {
 
     @Test
     void appliesWarningWeightAndDrainsInMaintenance() throws Exception {
-        String entry =
-                """
+        String entry = """
                 {"Node":{"Node":"n1","Address":"127.0.0.1"},
                  "Service":{"ID":"w%1$d","Address":"127.0.0.1","Port":2000%1$d,"Weights":{"Passing":10,"Warning":2}},
                  "Checks":[{"CheckID":"%2$s","Status":"%3$s"}]}
@@ -50,8 +49,7 @@ final class ControllerDrainTest extends ControllerFixture {
         registry.putRaw("web", "w2", entry.formatted(2, "c", "warning"));
         start(web("health: warning\non_empty: drop"));
         awaitServing(20001, 20002);
-        await().untilAsserted(() ->
-                assertThat(file()).contains(":20001 id 1 weight 10", ":20002 id 2 weight 2"));
+        await().untilAsserted(() -> assertThat(file()).contains(":20001 id 1 weight 10", ":20002 id 2 weight 2"));
         registry.putRaw("web", "w1", entry.formatted(1, "_service_maintenance:w1", "critical"));
         await().until(() -> server(20001).isDraining());
         registry.putRaw("web", "w2", entry.formatted(2, "c", "critical"));
@@ -107,13 +105,10 @@ final class ControllerDrainTest extends ControllerFixture {
         await().untilAsserted(() -> assertThat(status()).contains("\"reloads\": 0"));
     }
 
-    /**
-     * With a static algorithm such as {@code source}, HAProxy rejects weight changes at run time.
-     */
+    /** With a static algorithm such as {@code source}, HAProxy rejects weight changes at run time. */
     @Test
     void reloadsWhenHaproxyRejectsRuntimeChange() throws Exception {
-        String entry =
-                """
+        String entry = """
                 {"Node":{"Node":"n1","Address":"127.0.0.1"},
                  "Service":{"ID":"w%1$d","Address":"127.0.0.1","Port":2000%1$d,"Weights":{"Passing":%1$d0,"Warning":1}},
                  "Checks":[{"CheckID":"_service_maintenance:w%1$d","Status":"%2$s"}]}
@@ -124,8 +119,7 @@ final class ControllerDrainTest extends ControllerFixture {
         registry.putRaw("web", "w2", entry.formatted(2, "passing"));
         awaitServing(20001, 20002);
         awaitServer(20002, slot -> slot.weight() == 20);
-        await().untilAsserted(
-                        () -> assertThat(status()).contains("\"problem\": null", "\"reloads\": 1"));
+        await().untilAsserted(() -> assertThat(status()).contains("\"problem\": null", "\"reloads\": 1"));
         // Restart HAProxy while the instance is in maintenance. The new HAProxy process then loads
         // the server with weight 0.
         registry.putRaw("web", "w2", entry.formatted(2, "critical"));
@@ -141,29 +135,23 @@ final class ControllerDrainTest extends ControllerFixture {
     }
 
     /**
-     * The controller must not override the weight and drain state that an HAProxy {@code
-     * agent-check} sets. In this test, the check reports {@code 50% drain}.
+     * The controller must not override the weight and drain state that an HAProxy {@code agent-check} sets. In this
+     * test, the check reports {@code 50% drain}.
      */
     @Test
     void preservesStateReportedByAgentCheck() throws Exception {
         try (var agent = new ServerSocket(0, 100, InetAddress.getLoopbackAddress())) {
-            Thread.ofVirtual()
-                    .start(() -> {
-                        while (!agent.isClosed()) {
-                            try (Socket connection = agent.accept()) {
-                                connection
-                                        .getOutputStream()
-                                        .write("50% drain\n".getBytes(US_ASCII));
-                            } catch (IOException e) {
-                                // HAProxy may have closed the connection.
-                            }
-                        }
-                    });
+            Thread.ofVirtual().start(() -> {
+                while (!agent.isClosed()) {
+                    try (Socket connection = agent.accept()) {
+                        connection.getOutputStream().write("50% drain\n".getBytes(US_ASCII));
+                    } catch (IOException e) {
+                        // HAProxy may have closed the connection.
+                    }
+                }
+            });
             registry.put("web", "w1", "127.0.0.1", 20001);
-            start(
-                    web(
-                            "server_options: agent-check agent-inter 100ms agent-port "
-                                    + agent.getLocalPort()));
+            start(web("server_options: agent-check agent-inter 100ms agent-port " + agent.getLocalPort()));
             await().ignoreExceptions()
                     .until(() -> server(20001).isDraining() && server(20001).weight() == 50);
             registry.put("web", "w2", "127.0.0.1", 20002);
@@ -177,8 +165,7 @@ final class ControllerDrainTest extends ControllerFixture {
 
     @Test
     void drainsAndThenRemovesInstanceInMaintenance() throws Exception {
-        String entry =
-                """
+        String entry = """
                 {"Node":{"Node":"n1","Address":"127.0.0.1"},
                  "Service":{"ID":"w1","Address":"127.0.0.1","Port":20001},
                  "Checks":[{"CheckID":"%s","Status":"%s"}]}

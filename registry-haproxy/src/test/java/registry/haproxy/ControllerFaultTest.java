@@ -30,8 +30,8 @@ import registry.haproxy.runtime.UnixRuntimeApi;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Tests how the controller behaves when instances, HAProxy, the registry, the disk or its own
- * reconciler fail, and when registrations or configuration changes are invalid.
+ * Tests how the controller behaves when instances, HAProxy, the registry, the disk or its own reconciler fail, and when
+ * registrations or configuration changes are invalid.
  */
 @Tag("verify")
 final class ControllerFaultTest extends ControllerFixture {
@@ -51,8 +51,7 @@ final class ControllerFaultTest extends ControllerFixture {
                 two.kill();
                 before = load.sent();
                 await().until(() -> state("web", two.port()) == 0);
-                System.out.println(
-                        load.sent() - before + " requests until HAProxy marked the server as down");
+                System.out.println(load.sent() - before + " requests until HAProxy marked the server as down");
                 await().until(() -> load.sent() > 600);
                 load.close();
                 assertThat(load.failures()).isEmpty();
@@ -69,10 +68,7 @@ final class ControllerFaultTest extends ControllerFixture {
         await().until(() -> status().contains("\"stale\": true"));
         awaitServing(20001);
 
-        registry.putRaw(
-                "web",
-                "w1",
-                """
+        registry.putRaw("web", "w1", """
                 {"Node":{"Node":"n1","Address":"127.0.0.1"},
                  "Service":{"ID":"w1","Service":"web","Port":20001},
                  "Checks":[{"CheckID":"service:w1","Status":"critical"},
@@ -83,13 +79,12 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     /**
-     * Two registrations share an address when an instance restarts with a new ID while its old
-     * registration is in maintenance.
+     * Two registrations share an address when an instance restarts with a new ID while its old registration is in
+     * maintenance.
      */
     @Test
     void prefersActiveRegistrationWhenAddressesCollide() throws Exception {
-        String entry =
-                """
+        String entry = """
                 {"Node":{"Node":"n1","Address":"127.0.0.1"},
                  "Service":{"ID":"w%d","Address":"127.0.0.1","Port":%d,"Weights":{"Passing":%d,"Warning":1}},
                  "Checks":[{"CheckID":"_service_maintenance:w1","Status":"%s"}]}
@@ -108,8 +103,8 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     /**
-     * HAProxy must stop sending traffic to deregistered instances, because other processes may
-     * reuse their ports immediately.
+     * HAProxy must stop sending traffic to deregistered instances, because other processes may reuse their ports
+     * immediately.
      */
     @Test
     void stopsServingServicesDeregisteredTogether() throws Exception {
@@ -117,10 +112,9 @@ final class ControllerFaultTest extends ControllerFixture {
             registry.put("web", "w1", "127.0.0.1", one.port());
             registry.put("b", "b1", "127.0.0.1", 20001);
             registry.put("c", "c1", "127.0.0.1", 20002);
-            start(
-                    web("")
-                            + "b: {bind: '127.0.0.1:%d'}\nc: {bind: '127.0.0.1:%d'}"
-                                    .formatted(RealHaproxy.freePort(), RealHaproxy.freePort()));
+            start(web("")
+                    + "b: {bind: '127.0.0.1:%d'}\nc: {bind: '127.0.0.1:%d'}"
+                            .formatted(RealHaproxy.freePort(), RealHaproxy.freePort()));
             await().until(() -> httpGet(frontend, "x", "/").endsWith("one"));
             registry.remove("b", "b1");
             registry.remove("c", "c1");
@@ -130,8 +124,7 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     private int state(String backend, int port) throws IOException {
-        try (RuntimeApi.Session session =
-                new UnixRuntimeApi(directory.resolve("ha.sock"), SOCKET_TIMEOUT).connect()) {
+        try (RuntimeApi.Session session = new UnixRuntimeApi(directory.resolve("ha.sock"), SOCKET_TIMEOUT).connect()) {
             return Slot.parse(session.send("show servers state " + backend)).get(backend).stream()
                     .filter(slot -> slot.endpoint().port() == port)
                     .mapToInt(Slot::operational)
@@ -174,38 +167,31 @@ final class ControllerFaultTest extends ControllerFixture {
         registry.put("web", "\u0000\u001b[2Jé", "127.0.0.1", 20010);
         registry.put("web", "é листен", "127.0.0.1", 20012);
         registry.put("web", "twice", "127.0.0.1", 20013);
-        registry.putRaw(
-                "web",
-                "the same id on another node",
-                """
+        registry.putRaw("web", "the same id on another node", """
                 {"Node":{"Node":"n2","Address":"127.0.0.1"},
                  "Service":{"ID":"twice","Address":"127.0.0.1","Port":20014},"Checks":[]}
                 """);
         registry.putRaw("web", "nothing", "{}");
-        registry.putRaw(
-                "web",
-                "types",
-                "{\"Node\":[],\"Service\":{\"Port\":\"80\",\"Address\":{}},\"Checks\":7}");
+        registry.putRaw("web", "types", "{\"Node\":[],\"Service\":{\"Port\":\"80\",\"Address\":{}},\"Checks\":7}");
         start(web(""));
         awaitServing(20001, 20008, 20012, 20013, 20014);
         registry.put("web", "later", "127.0.0.1", 20011);
         awaitServing(20001, 20008, 20011, 20012, 20013, 20014);
         assertThat(RealHaproxy.isListening(injectedPort)).isFalse();
-        await().untilAsserted(() ->
-                assertThat(status())
-                        .contains(
-                                "n1/newline",
-                                "n1/semicolon",
-                                "n1/quotes",
-                                "n1/name",
-                                "n1/zero",
-                                "n1/high",
-                                "n1/any",
-                                "n1/octal",
-                                "n1/xxxxx",
-                                "is too long: 70000 characters",
-                                "n1/\\\\u0000\\\\u001b[2J",
-                                "n1/line\\\\nbreak"));
+        await().untilAsserted(() -> assertThat(status())
+                .contains(
+                        "n1/newline",
+                        "n1/semicolon",
+                        "n1/quotes",
+                        "n1/name",
+                        "n1/zero",
+                        "n1/high",
+                        "n1/any",
+                        "n1/octal",
+                        "n1/xxxxx",
+                        "is too long: 70000 characters",
+                        "n1/\\\\u0000\\\\u001b[2J",
+                        "n1/line\\\\nbreak"));
     }
 
     @Test
@@ -228,8 +214,7 @@ final class ControllerFaultTest extends ControllerFixture {
             await().until(() -> RealHaproxy.isListening(frontend));
             awaitUp(one.port(), two.port());
             try (var load = new LoadClient(frontend, 100)) {
-                await().until(() ->
-                        load.responsesFrom("one") > 10 && load.responsesFrom("two") > 10);
+                await().until(() -> load.responsesFrom("one") > 10 && load.responsesFrom("two") > 10);
                 load.close();
                 assertThat(load.failures()).isEmpty();
             }
@@ -260,8 +245,7 @@ final class ControllerFaultTest extends ControllerFixture {
             await().until(() -> !serving("web").contains(-1));
             assertThat(serving("web")).containsExactly(20002);
             long before = loadedVersion();
-            controller.updateConfig(
-                    config(web("backend: [\"http-response set-header X-Other 1\"]")));
+            controller.updateConfig(config(web("backend: [\"http-response set-header X-Other 1\"]")));
             await().until(() -> loadedVersion() > 0 && loadedVersion() != before);
         } finally {
             second.destroy();
@@ -276,10 +260,9 @@ final class ControllerFaultTest extends ControllerFixture {
         "true, 'publish: [{tag: t, frontend: entrance, host: \"{name}.org\"}]', until an agent has listed",
         "false, '', until the query for this backend succeeds"
     })
-    void firstStartKeepsUserConfigurationUntilQueriesSucceed(
-            boolean isReachable, String publish, String problem) throws Exception {
-        String before =
-                """
+    void firstStartKeepsUserConfigurationUntilQueriesSucceed(boolean isReachable, String publish, String problem)
+            throws Exception {
+        String before = """
                 defaults
                     mode http
                     timeout connect 1s
@@ -288,8 +271,7 @@ final class ControllerFaultTest extends ControllerFixture {
                 frontend own
                     bind 127.0.0.1:%d
                     http-request return status 200 content-type text/plain string own
-                """
-                        .formatted(frontend);
+                """.formatted(frontend);
         Files.writeString(directory.resolve("haproxy.cfg"), before);
         String text = publish.isEmpty() ? text(web("")) : text("").replace("services:", publish);
         if (!isReachable) {
@@ -327,7 +309,8 @@ final class ControllerFaultTest extends ControllerFixture {
                         "-f",
                         directory.resolve("haproxy.cfg").toString())
                 .redirectErrorStream(true)
-                .redirectOutput(Redirect.appendTo(directory.resolve("haproxy.log").toFile()))
+                .redirectOutput(
+                        Redirect.appendTo(directory.resolve("haproxy.log").toFile()))
                 .start();
     }
 
@@ -353,12 +336,7 @@ final class ControllerFaultTest extends ControllerFixture {
         awaitServing(20001);
         long before = loadedVersion();
         try (var portInUse = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            controller.updateConfig(
-                    config(
-                            web("")
-                                    + "other:\n  bind: 127.0.0.1:"
-                                    + portInUse.getLocalPort()
-                                    + "\n"));
+            controller.updateConfig(config(web("") + "other:\n  bind: 127.0.0.1:" + portInUse.getLocalPort() + "\n"));
             await().until(() -> status().contains("could not load"));
             assertThat(file()).doesNotContain("frontend other");
         }
@@ -394,13 +372,11 @@ final class ControllerFaultTest extends ControllerFixture {
         start(web("frontend: [maxconn 1]"));
         awaitServing(20001);
         try (var client = new Socket(InetAddress.getLoopbackAddress(), frontend)) {
-            await().until(() ->
-                    status().contains("all 1 connections of frontend web:in are in use"));
+            await().until(() -> status().contains("all 1 connections of frontend web:in are in use"));
             assertThat(client.isConnected()).isTrue();
         }
         RealHaproxy.send(directory.resolve("ha.sock"), "disable frontend web:in");
-        await().until(() ->
-                status().contains("frontend web:in is not accepting connections: status PAUSED"));
+        await().until(() -> status().contains("frontend web:in is not accepting connections: status PAUSED"));
         RealHaproxy.send(directory.resolve("ha.sock"), "enable frontend web:in");
         await().until(() -> status().contains("\"problem\": null"));
     }
@@ -419,14 +395,10 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     private String throughMaster(String command) throws IOException {
-        return new UnixRuntimeApi(directory.resolve("master.sock"), SOCKET_TIMEOUT)
-                .sendOnce(command);
+        return new UnixRuntimeApi(directory.resolve("master.sock"), SOCKET_TIMEOUT).sendOnce(command);
     }
 
-    /**
-     * The controller adopts an HAProxy that a killed controller left running, instead of starting a
-     * second one.
-     */
+    /** The controller adopts an HAProxy that a killed controller left running, instead of starting a second one. */
     @Test
     void adoptsRunningHaproxy() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
@@ -460,8 +432,8 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     /**
-     * The test simulates a full disk by filling a small tmpfs with one file. It is skipped if the
-     * tmpfs cannot be mounted.
+     * The test simulates a full disk by filling a small tmpfs with one file. It is skipped if the tmpfs cannot be
+     * mounted.
      */
     @Test
     void keepsUpdatingServersWhenDiskIsFull() throws Exception {
@@ -470,16 +442,14 @@ final class ControllerFaultTest extends ControllerFixture {
                 succeeds("mount", "-t", "tmpfs", "-o", "size=256k", "tmpfs", disk.toString()),
                 "mounting requires root");
         try {
-            String text =
-                    text(web(""))
-                            .replace("data_dir: data", "data_dir: disk/data")
-                            .replace("config: haproxy.cfg", "config: disk/haproxy.cfg");
+            String text = text(web(""))
+                    .replace("data_dir: data", "data_dir: disk/data")
+                    .replace("config: haproxy.cfg", "config: disk/haproxy.cfg");
             registry.put("web", "w1", "127.0.0.1", 20001);
-            controller =
-                    new HaproxyController(
-                            ConfigReader.parse(directory.resolve("input.yaml"), text),
-                            true,
-                            Redirect.appendTo(directory.resolve("haproxy.log").toFile()));
+            controller = new HaproxyController(
+                    ConfigReader.parse(directory.resolve("input.yaml"), text),
+                    true,
+                    Redirect.appendTo(directory.resolve("haproxy.log").toFile()));
             controller.start();
             awaitServing(20001);
             await().until(() -> !controller.report().hasNonNull("problem"));
@@ -487,8 +457,7 @@ final class ControllerFaultTest extends ControllerFixture {
                     .hasMessageContaining("No space left");
             registry.put("web", "w2", "127.0.0.1", 20002);
             awaitServing(20001, 20002);
-            await().until(() ->
-                    controller.report().path("problem").asText().contains("No space left"));
+            await().until(() -> controller.report().path("problem").asText().contains("No space left"));
             // Kill HAProxy while the disk is full. The controller must restart it with the
             // outdated configuration file.
             MasterCli.Processes before = processes();
@@ -500,7 +469,8 @@ final class ControllerFaultTest extends ControllerFixture {
             awaitWakeUp().until(() -> !controller.report().hasNonNull("problem"));
             await().untilAsserted(() -> {
                 assertThat(Files.readString(disk.resolve("haproxy.cfg"))).contains(":20002 id");
-                assertThat(Files.readString(disk.resolve("data/last-good.json"))).contains("20002");
+                assertThat(Files.readString(disk.resolve("data/last-good.json")))
+                        .contains("20002");
             });
         } finally {
             controller.close();
@@ -518,8 +488,8 @@ final class ControllerFaultTest extends ControllerFixture {
     }
 
     /**
-     * The controller must time out and report a problem when HAProxy is stopped with SIGSTOP. The
-     * kernel still accepts connections for the process, but no reply arrives.
+     * The controller must time out and report a problem when HAProxy is stopped with SIGSTOP. The kernel still accepts
+     * connections for the process, but no reply arrives.
      */
     @Test
     @RequiresPrograms("kill")
@@ -530,8 +500,7 @@ final class ControllerFaultTest extends ControllerFixture {
         Long worker = processes().workers().iterator().next();
         await().until(() -> !controller.report().hasNonNull("problem"));
         assertThat(succeeds("kill", "-STOP", worker.toString())).isTrue();
-        await().until(() ->
-                controller.report().path("problem").asText().contains("HAProxy is not responding"));
+        await().until(() -> controller.report().path("problem").asText().contains("HAProxy is not responding"));
         assertThat(controller.report().toString()).contains("HAProxy is not responding");
         assertThat(succeeds("kill", "-CONT", worker.toString())).isTrue();
         await().until(() -> !controller.report().hasNonNull("problem"));

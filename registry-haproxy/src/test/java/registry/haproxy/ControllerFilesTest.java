@@ -13,17 +13,12 @@ import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 
-/**
- * Tests for user-managed configuration files, certificate renewal, and path settings that change
- * only at startup.
- */
+/** Tests for user-managed configuration files, certificate renewal, and path settings that change only at startup. */
 @Tag("verify")
 final class ControllerFilesTest extends ControllerFixture {
     @Test
     void userFilesAndRulesTakePrecedence() throws Exception {
-        Files.writeString(
-                directory.resolve("own.cfg"),
-                """
+        Files.writeString(directory.resolve("own.cfg"), """
                 global
                     hard-stop-after 12h
                     maxconn 500
@@ -34,19 +29,15 @@ final class ControllerFilesTest extends ControllerFixture {
         try (var one = new BackendServer("one")) {
             registry.put("web", "w1", "127.0.0.1", one.port());
             String routes = "route: [{frontend: entrance, paths: /x}, {frontend: more, hosts: b}]";
-            String text =
-                    text("web: {" + routes + "}")
-                            .replace("  config:", "  files: [own.cfg, haproxy.cfg]\n  config:")
-                            .replace(
-                                    "frontends:\n",
-                                    """
+            String text = text("web: {" + routes + "}")
+                    .replace("  config:", "  files: [own.cfg, haproxy.cfg]\n  config:")
+                    .replace("frontends:\n", """
                                     frontends:
                                       more: {bind: "127.0.0.1:%d"}
-                                    """
-                                            .formatted(sharedFrontend))
-                            .replace(
-                                    "  entrance:\n",
-                                    "  entrance:\n    frontend: use_backend acme if { path_beg /.well-known/ }\n");
+                                    """.formatted(sharedFrontend))
+                    .replace(
+                            "  entrance:\n",
+                            "  entrance:\n    frontend: use_backend acme if { path_beg /.well-known/ }\n");
             start(ConfigReader.parse(directory.resolve("in.yaml"), text));
             awaitUp(one.port());
             await().until(() -> httpGet(frontend, "a", "/x").endsWith("one"));
@@ -62,10 +53,9 @@ final class ControllerFilesTest extends ControllerFixture {
         registry.put("web", "w1", "127.0.0.1", 20001);
         start(web(""));
         awaitServing(20001);
-        String text =
-                text(web("balance: leastconn"))
-                        .replace("socket: ha.sock", "socket: moved.sock")
-                        .replace("data_dir: data", "data_dir: moved");
+        String text = text(web("balance: leastconn"))
+                .replace("socket: ha.sock", "socket: moved.sock")
+                .replace("data_dir: data", "data_dir: moved");
         ControllerConfig changed = ConfigReader.parse(directory.resolve("input.yaml"), text);
         assertThat(changed.changedStartupKeys(config(web(""))))
                 .containsExactly("data_dir", "haproxy.socket", "haproxy.state_file");
@@ -92,7 +82,8 @@ final class ControllerFilesTest extends ControllerFixture {
         // Certificates are checked once a minute and whenever the configuration is reloaded.
         controller.updateConfig(config(service));
         awaitWakeUp()
-                .until(() -> !serial(certificate).isEmpty() && !serial(certificate).equals(before));
+                .until(() ->
+                        !serial(certificate).isEmpty() && !serial(certificate).equals(before));
     }
 
     private String serial(Path certificate) throws IOException {

@@ -40,7 +40,9 @@ import registry.haproxy.runtime.Worker;
 /** A base class for tests that run the controller with a real HAProxy and a stub registry. */
 @Execution(ExecutionMode.CONCURRENT)
 abstract class ControllerFixture {
-    @TempDir Path directory;
+    @TempDir
+    Path directory;
+
     final int frontend = RealHaproxy.freePort();
     final int sharedFrontend = RealHaproxy.freePort();
     final int metricsPort = RealHaproxy.freePort();
@@ -69,9 +71,8 @@ abstract class ControllerFixture {
     }
 
     void start(ControllerConfig config) throws IOException {
-        controller =
-                new HaproxyController(
-                        config, true, Redirect.appendTo(directory.resolve("haproxy.log").toFile()));
+        controller = new HaproxyController(
+                config, true, Redirect.appendTo(directory.resolve("haproxy.log").toFile()));
         controller.start();
     }
 
@@ -80,8 +81,8 @@ abstract class ControllerFixture {
     }
 
     /**
-     * Returns a configuration for the given services, with {@code haproxyKey} added as a line in
-     * its {@code haproxy} section.
+     * Returns a configuration for the given services, with {@code haproxyKey} added as a line in its {@code haproxy}
+     * section.
      */
     ControllerConfig configWith(String haproxyKey, String services) {
         String text = text(services).replace("  config:", "  " + haproxyKey + "\n  config:");
@@ -104,8 +105,7 @@ abstract class ControllerFixture {
             bind: 127.0.0.1:%d
         services:
         %s
-        """
-                .formatted(
+        """.formatted(
                         registry.uri(),
                         metricsPort,
                         RealHaproxy.binary(),
@@ -119,21 +119,17 @@ abstract class ControllerFixture {
           bind: 127.0.0.1:%d
           check: {path: /health}
         %s
-        """
-                .formatted(frontend, extraSettings.indent(2));
+        """.formatted(frontend, extraSettings.indent(2));
     }
 
     /**
-     * Returns the ports of the backend's servers that are in service. If HAProxy cannot be queried,
-     * the result contains only -1.
+     * Returns the ports of the backend's servers that are in service. If HAProxy cannot be queried, the result contains
+     * only -1.
      */
     Set<Integer> serving(String backend) {
         Set<Integer> ports = new TreeSet<>();
-        try (RuntimeApi.Session session =
-                new UnixRuntimeApi(directory.resolve("ha.sock"), SOCKET_TIMEOUT).connect()) {
-            for (Slot slot :
-                    Slot.parse(session.send("show servers state"))
-                            .getOrDefault(backend, List.of())) {
+        try (RuntimeApi.Session session = new UnixRuntimeApi(directory.resolve("ha.sock"), SOCKET_TIMEOUT).connect()) {
+            for (Slot slot : Slot.parse(session.send("show servers state")).getOrDefault(backend, List.of())) {
                 if (slot.isInService() && !slot.isReserve()) {
                     ports.add(slot.endpoint().port());
                 }
@@ -161,7 +157,8 @@ abstract class ControllerFixture {
     /** Returns the server with the given port in the backend {@code web}. */
     Slot server(int port) throws IOException {
         return find(
-                RealHaproxy.send(directory.resolve("ha.sock"), "show servers state").orElse(""),
+                RealHaproxy.send(directory.resolve("ha.sock"), "show servers state")
+                        .orElse(""),
                 port);
     }
 
@@ -177,29 +174,26 @@ abstract class ControllerFixture {
     }
 
     /**
-     * Waits until the server with this port satisfies {@code condition} in the state file that
-     * haproxy.cfg refers to.
+     * Waits until the server with this port satisfies {@code condition} in the state file that haproxy.cfg refers to.
      */
     void awaitSavedState(int port, Predicate<Slot> condition) {
         await().ignoreExceptions()
                 .until(
                         () -> {
-                            String name =
-                                    file().replaceFirst("(?s).*server-state-file (\\S+).*", "$1");
+                            String name = file().replaceFirst("(?s).*server-state-file (\\S+).*", "$1");
                             return find(Files.readString(Path.of(name)), port);
                         },
                         condition);
     }
 
     /**
-     * Reloads HAProxy through the master socket, without involving the controller, and waits until
-     * the new worker has taken over.
+     * Reloads HAProxy through the master socket, without involving the controller, and waits until the new worker has
+     * taken over.
      */
     void reload() throws IOException {
         Set<Long> before = processes().workers();
         master().reload();
-        await().until(() ->
-                processes().workers().stream().noneMatch(before::contains) && loadedVersion() > 0);
+        await().until(() -> processes().workers().stream().noneMatch(before::contains) && loadedVersion() > 0);
     }
 
     Socket connect() throws IOException {
@@ -224,8 +218,7 @@ abstract class ControllerFixture {
             }
             responseHeaders.append((char) next);
         }
-        String length =
-                responseHeaders.toString().replaceFirst("(?is).*content-length: (\\d+).*", "$1");
+        String length = responseHeaders.toString().replaceFirst("(?is).*content-length: (\\d+).*", "$1");
         byte[] body = client.getInputStream().readNBytes(Integer.parseInt(length));
         return responseHeaders + new String(body, US_ASCII);
     }
@@ -240,8 +233,7 @@ abstract class ControllerFixture {
     }
 
     long loadedVersion() {
-        try (RuntimeApi.Session session =
-                new UnixRuntimeApi(directory.resolve("ha.sock"), SOCKET_TIMEOUT).connect()) {
+        try (RuntimeApi.Session session = new UnixRuntimeApi(directory.resolve("ha.sock"), SOCKET_TIMEOUT).connect()) {
             return Worker.readVersion(session);
         } catch (IOException e) {
             return -1;
@@ -249,14 +241,12 @@ abstract class ControllerFixture {
     }
 
     MasterCli master() {
-        return new MasterCli(
-                new UnixRuntimeApi(directory.resolve("master.sock"), SOCKET_TIMEOUT)::sendOnce);
+        return new MasterCli(new UnixRuntimeApi(directory.resolve("master.sock"), SOCKET_TIMEOUT)::sendOnce);
     }
 
     /** Waits for the master to respond, and returns its process list. */
     MasterCli.Processes processes() {
-        return await().ignoreExceptions()
-                .until(() -> master().processes(), processes -> processes.pid() > 0);
+        return await().ignoreExceptions().until(() -> master().processes(), processes -> processes.pid() > 0);
     }
 
     /** Deletes the master socket. Waits for the master first, because it recreates the socket while it starts. */
@@ -278,9 +268,7 @@ abstract class ControllerFixture {
                 () -> {
                     try (var socket = new Socket(InetAddress.getLoopbackAddress(), frontend)) {
                         socket.getOutputStream()
-                                .write(
-                                        "GET /slow HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
-                                                .getBytes(US_ASCII));
+                                .write("GET /slow HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n".getBytes(US_ASCII));
                         return new String(socket.getInputStream().readAllBytes(), US_ASCII);
                     } catch (IOException e) {
                         return e.toString();
@@ -290,9 +278,8 @@ abstract class ControllerFixture {
     }
 
     /**
-     * Sends a slow request and waits until the backend has received it. Sends the request again if
-     * HAProxy rejects it, which happens if a short health check timeout has marked the backend as
-     * down for a moment.
+     * Sends a slow request and waits until the backend has received it. Sends the request again if HAProxy rejects it,
+     * which happens if a short health check timeout has marked the backend as down for a moment.
      */
     CompletableFuture<String> sendSlowRequestTo(BackendServer backend) {
         var response = new AtomicReference<>(sendSlowRequest());
@@ -308,10 +295,9 @@ abstract class ControllerFixture {
     static String httpGet(int port, String host, String path) throws IOException {
         try (var socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
             socket.getOutputStream()
-                    .write(
-                            "GET %s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n"
-                                    .formatted(path, host)
-                                    .getBytes(US_ASCII));
+                    .write("GET %s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n"
+                            .formatted(path, host)
+                            .getBytes(US_ASCII));
             return new String(socket.getInputStream().readAllBytes(), US_ASCII).strip();
         } catch (IOException e) {
             return e.toString();
@@ -322,9 +308,7 @@ abstract class ControllerFixture {
         try (HttpClient client = HttpClient.newHttpClient()) {
             URI uri = URI.create("http://127.0.0.1:" + metricsPort + path);
             HttpResponse<String> response =
-                    client.send(
-                            HttpRequest.newBuilder(uri).build(),
-                            HttpResponse.BodyHandlers.ofString());
+                    client.send(HttpRequest.newBuilder(uri).build(), HttpResponse.BodyHandlers.ofString());
             return response.statusCode() + " " + response.body();
         }
     }

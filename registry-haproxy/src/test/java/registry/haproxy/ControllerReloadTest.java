@@ -31,9 +31,9 @@ import registry.haproxy.runtime.UnixRuntimeApi;
 import registry.haproxy.status.StatusBoard;
 
 /**
- * Tests the controller after an operator reloads HAProxy. Old workers must route and drain their
- * existing connections in the same way as the current worker. Server updates must work even if the
- * user's stats socket lacks {@code level admin}.
+ * Tests the controller after an operator reloads HAProxy. Old workers must route and drain their existing connections
+ * in the same way as the current worker. Server updates must work even if the user's stats socket lacks {@code level
+ * admin}.
  */
 @Tag("verify")
 final class ControllerReloadTest extends ControllerFixture {
@@ -47,38 +47,22 @@ final class ControllerReloadTest extends ControllerFixture {
         ControllerConfig edited = config(web("backend: [retries 7]"));
         var clock = new VirtualClock();
         var desired = new DesiredState(directory.resolve("desired.json"), clock);
-        var probe =
-                new HaproxyProbe(
-                        edited.haproxy(),
-                        new UnixRuntimeApi(directory.resolve("ha.sock")),
-                        directory.resolve("master.sock"),
-                        null);
-        try (var reconciler =
-                new Reconciler(
-                        edited,
-                        desired,
-                        _ -> {},
-                        probe,
-                        new StatusBoard(directory),
-                        clock,
-                        () -> {},
-                        Assertions::fail)) {
-            BiConsumer<Integer, Duration> moveInstance =
-                    (port, elapsed) -> {
-                        var instance =
-                                new DesiredServer(
-                                        new Endpoint(InetAddress.getLoopbackAddress(), port),
-                                        1,
-                                        false,
-                                        "n/w");
-                        desired.applyResponse(
-                                edited.services().getFirst(),
-                                new HealthResponse(
-                                        List.of(instance), Set.of(), Set.of(), Set.of(), List.of()),
-                                port);
-                        reconciler.wake();
-                        clock.advance(elapsed);
-                    };
+        var probe = new HaproxyProbe(
+                edited.haproxy(),
+                new UnixRuntimeApi(directory.resolve("ha.sock")),
+                directory.resolve("master.sock"),
+                null);
+        try (var reconciler = new Reconciler(
+                edited, desired, _ -> {}, probe, new StatusBoard(directory), clock, () -> {}, Assertions::fail)) {
+            BiConsumer<Integer, Duration> moveInstance = (port, elapsed) -> {
+                var instance = new DesiredServer(new Endpoint(InetAddress.getLoopbackAddress(), port), 1, false, "n/w");
+                desired.applyResponse(
+                        edited.services().getFirst(),
+                        new HealthResponse(List.of(instance), Set.of(), Set.of(), Set.of(), List.of()),
+                        port);
+                reconciler.wake();
+                clock.advance(elapsed);
+            };
             reconciler.start();
             await().until(() -> {
                 moveInstance.accept(20001, Duration.ofMillis(30));
@@ -117,14 +101,12 @@ final class ControllerReloadTest extends ControllerFixture {
     }
 
     /**
-     * After a reload, each client must still reach the server that its cookie names. The rules of
-     * the {@code listen} section must be applied once.
+     * After a reload, each client must still reach the server that its cookie names. The rules of the {@code listen}
+     * section must be applied once.
      */
     @Test
     void keepsCookiePersistenceAcrossReload() throws Exception {
-        Files.writeString(
-                directory.resolve("t"),
-                """
+        Files.writeString(directory.resolve("t"), """
                 defaults
                     mode http
                     timeout connect 5s
@@ -139,16 +121,13 @@ final class ControllerReloadTest extends ControllerFixture {
                     http-response add-header X-Rule once
                     @servers web
                 @frontends
-                """
-                        .formatted(frontend));
+                """.formatted(frontend));
         try (var one = new BackendServer("one");
                 var two = new BackendServer("two")) {
             registry.put("web", "w1", "127.0.0.1", one.port());
             registry.put("web", "w2", "127.0.0.1", two.port());
-            start(
-                    ConfigReader.parse(
-                            directory.resolve("input.yaml"),
-                            text("web: {}").replace("config:", "template: t\n  config:")));
+            start(ConfigReader.parse(
+                    directory.resolve("input.yaml"), text("web: {}").replace("config:", "template: t\n  config:")));
             awaitServing(one.port(), two.port());
             List<Socket> clients = new ArrayList<>();
             List<String> cookies = new ArrayList<>();
@@ -175,13 +154,12 @@ final class ControllerReloadTest extends ControllerFixture {
     }
 
     /**
-     * This is the hardest case for a stick table: it has no peers section, and a reload is needed
-     * shortly after HAProxy has started.
+     * This is the hardest case for a stick table: it has no peers section, and a reload is needed shortly after HAProxy
+     * has started.
      */
     @Test
     void stickTableEntriesSurviveAReload() throws Exception {
-        String service =
-                web("backend: [stick-table type string size 1k expire 1h, stick on req.hdr(user)]");
+        String service = web("backend: [stick-table type string size 1k expire 1h, stick on req.hdr(user)]");
         try (var one = new BackendServer("one")) {
             registry.put("web", "w1", "127.0.0.1", one.port());
             start(service);
@@ -192,17 +170,16 @@ final class ControllerReloadTest extends ControllerFixture {
             controller.updateConfig(config(service + "  slots: 16"));
             await().until(() -> status().contains("\"reloads\": 1"));
             await().until(
-                            () ->
-                                    RealHaproxy.send(directory.resolve("ha.sock"), "show table web")
-                                            .orElse(""),
+                            () -> RealHaproxy.send(directory.resolve("ha.sock"), "show table web")
+                                    .orElse(""),
                             table -> table.contains("key=alice"));
         }
     }
 
     /**
-     * When an instance is removed, an old worker's connections to that instance must be closed. The
-     * service {@code db} uses {@code on-marked-down shutdown-sessions}, so its connections close
-     * immediately. The connections of the service {@code drained} close after the drain time.
+     * When an instance is removed, an old worker's connections to that instance must be closed. The service {@code db}
+     * uses {@code on-marked-down shutdown-sessions}, so its connections close immediately. The connections of the
+     * service {@code drained} close after the drain time.
      */
     @Test
     void closesOldWorkerConnectionsToRemovedInstance() throws Exception {
@@ -213,8 +190,7 @@ final class ControllerReloadTest extends ControllerFixture {
                 registry.put(service, "d1", "127.0.0.1", one.port());
                 registry.put(service, "d2", "127.0.0.1", two.port());
             }
-            start(
-                    """
+            start("""
                     db:
                       mode: tcp
                       bind: 127.0.0.1:%d
@@ -224,8 +200,7 @@ final class ControllerReloadTest extends ControllerFixture {
                       mode: tcp
                       bind: 127.0.0.1:%d
                       drain: 1s
-                    """
-                            .formatted(frontend, draining));
+                    """.formatted(frontend, draining));
             await().until(() -> serving("db").size() == 2 && serving("drained").size() == 2);
             for (int port : List.of(frontend, draining)) {
                 List<Socket> clients = List.of(connect(port, "one"), connect(port, "two"));
@@ -263,16 +238,13 @@ final class ControllerReloadTest extends ControllerFixture {
     }
 
     /**
-     * The controller must keep updating servers when the user's stats socket lacks {@code level
-     * admin}, as in Red Hat's default configuration. It must not raise the level of that socket.
+     * The controller must keep updating servers when the user's stats socket lacks {@code level admin}, as in Red Hat's
+     * default configuration. It must not raise the level of that socket.
      */
     @Test
     void statsSocketWithoutAdminLevelDoesNotStopUpdates() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
-        start(
-                configWith(
-                        "global: [stats socket %s]".formatted(directory.resolve("ha.sock")),
-                        web("")));
+        start(configWith("global: [stats socket %s]".formatted(directory.resolve("ha.sock")), web("")));
         awaitServing(20001);
         reload();
         registry.put("web", "w2", "127.0.0.1", 20002);

@@ -31,15 +31,14 @@ import registry.haproxy.runtime.UnixRuntimeApi;
 import registry.haproxy.runtime.Worker;
 
 /**
- * Applies random deployments, failures and reloads to a managed HAProxy, and to a plain one that is
- * reloaded with sorted {@code server} lines after each change. The properties are:
+ * Applies random deployments, failures and reloads to a managed HAProxy, and to a plain one that is reloaded with
+ * sorted {@code server} lines after each change. The properties are:
  *
  * <ul>
- *   <li>The managed proxy fails no request that the plain one serves. Old instances stop only after
- *       they have left HAProxy, so propagation excuses nothing.
+ *   <li>The managed proxy fails no request that the plain one serves. Old instances stop only after they have left
+ *       HAProxy, so propagation excuses nothing.
  *   <li>Each instance keeps its slot, also across a failure.
- *   <li>A user keeps an instance that is usable at each visit. A hash may move users to new
- *       instances.
+ *   <li>A user keeps an instance that is usable at each visit. A hash may move users to new instances.
  *   <li>An instance that fails its checks gets no request.
  * </ul>
  */
@@ -49,8 +48,7 @@ final class DeploymentComparisonTest extends ControllerFixture {
     private static final int MAX_INSTANCES = 4;
 
     enum Setup {
-        STICK_TABLE(
-                false, "mode http", "stick-table type string size 1k", "stick on req.hdr(user)"),
+        STICK_TABLE(false, "mode http", "stick-table type string size 1k", "stick on req.hdr(user)"),
         COOKIE(true, "mode http", "cookie SRV insert indirect dynamic", "dynamic-cookie-key k"),
         CONSISTENT_HASH(false, "mode http", "balance hdr(user)", "hash-type consistent"),
         STATIC_WEIGHTS(false, "mode http", "balance static-rr"),
@@ -75,8 +73,7 @@ final class DeploymentComparisonTest extends ControllerFixture {
     }
 
     /** An instance, which responds with its address. */
-    private record Instance(
-            String address, int weight, BackendServer server, AgentCheckServer agent) {
+    private record Instance(String address, int weight, BackendServer server, AgentCheckServer agent) {
         int port() {
             return server.port();
         }
@@ -143,10 +140,7 @@ final class DeploymentComparisonTest extends ControllerFixture {
                 } catch (AssertionError | RuntimeException e) {
                     throw new AssertionError(
                             "seed %d, steps %s, servers:%n%s"
-                                    .formatted(
-                                            SEED,
-                                            steps.subList(0, i + 1),
-                                            query("show servers state web")),
+                                    .formatted(SEED, steps.subList(0, i + 1), query("show servers state web")),
                             e);
                 }
             }
@@ -179,8 +173,7 @@ final class DeploymentComparisonTest extends ControllerFixture {
 
     /** Leaves a failed check in every free slot. */
     private void withdrawFailedRelease() throws IOException {
-        List<Instance> release =
-                startInstances(Math.max(MAX_INSTANCES, slots().size() - registered.size()));
+        List<Instance> release = startInstances(Math.max(MAX_INSTANCES, slots().size() - registered.size()));
         release.forEach(instance -> instance.server().failChecks());
         replace(release, List.of());
         for (Instance instance : release) {
@@ -224,12 +217,11 @@ final class DeploymentComparisonTest extends ControllerFixture {
     private void reloadManually() throws IOException {
         awaitSettled();
         registered.forEach(instance -> awaitSavedState(instance.port(), Slot::isUp));
-        await().ignoreExceptions()
-                .until(() -> {
-                    try (var session = new UnixRuntimeApi(directory.resolve("ha.sock")).connect()) {
-                        return !Worker.read(session, config("web: {}")).isSyncingTables();
-                    }
-                });
+        await().ignoreExceptions().until(() -> {
+            try (var session = new UnixRuntimeApi(directory.resolve("ha.sock")).connect()) {
+                return !Worker.read(session, config("web: {}")).isSyncingTables();
+            }
+        });
         reload();
     }
 
@@ -240,14 +232,13 @@ final class DeploymentComparisonTest extends ControllerFixture {
         stop(removed);
     }
 
-    /**
-     * An old worker, a pending reload or a request in progress can still use a removed instance.
-     */
+    /** An old worker, a pending reload or a request in progress can still use a removed instance. */
     private boolean hasPropagated() throws IOException {
         String file = file();
         try (var session = new UnixRuntimeApi(directory.resolve("ha.sock")).connect()) {
             Worker worker = Worker.read(session, config("web: {}"));
-            List<Integer> ports = registered.stream().map(Instance::port).sorted().toList();
+            List<Integer> ports =
+                    registered.stream().map(Instance::port).sorted().toList();
             return List.copyOf(serving("web")).equals(ports)
                     && file.contains("int(" + worker.version() + ")")
                     && worker.connected().isEmpty()
@@ -260,35 +251,28 @@ final class DeploymentComparisonTest extends ControllerFixture {
         registered.removeAll(removed);
         registry.atomically(() -> {
             for (Instance instance : added) {
-                String fields =
-                        "\"Address\":\"%s\",\"Weights\":{\"Passing\":%d,\"Warning\":1}"
-                                .formatted(instance.address(), instance.weight());
+                String fields = "\"Address\":\"%s\",\"Weights\":{\"Passing\":%d,\"Warning\":1}"
+                        .formatted(instance.address(), instance.weight());
                 registry.putWith("web", instance.address(), instance.port(), fields);
             }
             removed.forEach(instance -> registry.remove("web", instance.address()));
         });
-        String servers =
-                registered.stream()
-                        .sorted(Comparator.comparing(Instance::address))
-                        .map(each ->
-                                "server %1$s %1$s:%2$d weight %3$d check"
-                                        .formatted(each.address(), each.port(), each.weight()))
-                        .collect(joining("\n"));
+        String servers = registered.stream()
+                .sorted(Comparator.comparing(Instance::address))
+                .map(each ->
+                        "server %1$s %1$s:%2$d weight %3$d check".formatted(each.address(), each.port(), each.weight()))
+                .collect(joining("\n"));
         plain.reload(sections(plainPort, servers));
     }
 
     private void awaitSettled() {
         for (Instance instance : registered) {
             int weight = setup.hasAgent ? 100 : instance.weight();
-            awaitServer(
-                    instance.port(),
-                    slot -> slot.isUp() && !slot.isDraining() && slot.weight() == weight);
+            awaitServer(instance.port(), slot -> slot.isUp() && !slot.isDraining() && slot.weight() == weight);
         }
         await().ignoreExceptions().until(this::hasPropagated);
         if (setup == Setup.STICK_TABLE) {
-            await().until(
-                            () -> query("show table"),
-                            table -> table.endsWith("used:" + addressByUser.size()));
+            await().until(() -> query("show table"), table -> table.endsWith("used:" + addressByUser.size()));
         }
     }
 
@@ -297,9 +281,7 @@ final class DeploymentComparisonTest extends ControllerFixture {
         awaitSettled();
         List<String> usable = registered.stream().map(Instance::address).toList();
         for (int user = 0; user < USERS; user++) {
-            String headers =
-                    "User: %d\r\nCookie: %s\r\n"
-                            .formatted(user * 7919, cookieByUser.getOrDefault(user, ""));
+            String headers = "User: %d\r\nCookie: %s\r\n".formatted(user * 7919, cookieByUser.getOrDefault(user, ""));
             String response = get(frontend, headers);
             if (response.contains("set-cookie: ")) {
                 cookieByUser.put(user, response.replaceFirst("(?s).*set-cookie: ([^;]*).*", "$1"));
@@ -307,21 +289,19 @@ final class DeploymentComparisonTest extends ControllerFixture {
             String address = response.lines().toList().getLast();
             assertThat(address).isIn(usable);
             String previous = addressByUser.put(user, address);
-            boolean mustStay =
-                    switch (setup) {
-                        case STICK_TABLE, COOKIE -> true;
-                        case CONSISTENT_HASH -> slotByAddress.containsKey(address);
-                        case STATIC_WEIGHTS, TCP -> false;
-                    };
+            boolean mustStay = switch (setup) {
+                case STICK_TABLE, COOKIE -> true;
+                case CONSISTENT_HASH -> slotByAddress.containsKey(address);
+                case STATIC_WEIGHTS, TCP -> false;
+            };
             if (mustStay && usable.contains(previous)) {
                 assertThat(address).as("instance of user %d", user).isEqualTo(previous);
             }
         }
         for (Instance instance : registered) {
-            int slot =
-                    await().ignoreExceptions()
-                            .until(() -> server(instance.port()), Slot::isInService)
-                            .id();
+            int slot = await().ignoreExceptions()
+                    .until(() -> server(instance.port()), Slot::isInService)
+                    .id();
             assertThat(slot)
                     .as("slot of %s", instance.address())
                     .isEqualTo(slotByAddress.computeIfAbsent(instance.address(), _ -> slot));
@@ -345,8 +325,7 @@ final class DeploymentComparisonTest extends ControllerFixture {
     }
 
     private String sections(int port, String servers) {
-        String agent =
-                setup.hasAgent ? "agent-check agent-inter 300ms agent-port " + agentPort : "";
+        String agent = setup.hasAgent ? "agent-check agent-inter 300ms agent-port " + agentPort : "";
         return """
         listen web
             bind 127.0.0.1:%d
@@ -360,8 +339,7 @@ final class DeploymentComparisonTest extends ControllerFixture {
             default-server inter 3s %s
         %s
         %s
-        """
-                .formatted(port, agent, setup.lines, servers);
+        """.formatted(port, agent, setup.lines, servers);
     }
 
     private List<Instance> startRelease() throws IOException {
@@ -372,14 +350,10 @@ final class DeploymentComparisonTest extends ControllerFixture {
         List<Instance> instances = new ArrayList<>();
         int weight = random.nextInt(1, 4);
         while (instances.size() < count) {
-            String address =
-                    "127.1.%d.%d".formatted(started.size() / 250, started.size() % 250 + 1);
+            String address = "127.1.%d.%d".formatted(started.size() / 250, started.size() % 250 + 1);
             // The fixture identifies a server by its port alone.
-            var endpoint =
-                    new InetSocketAddress(InetAddress.ofLiteral(address), RealHaproxy.freePort());
-            var server =
-                    new BackendServer(
-                            address, endpoint, ServerSocketFactory.getDefault(), Duration.ZERO);
+            var endpoint = new InetSocketAddress(InetAddress.ofLiteral(address), RealHaproxy.freePort());
+            var server = new BackendServer(address, endpoint, ServerSocketFactory.getDefault(), Duration.ZERO);
             // Each of these replies undoes only a part of an earlier instance's report.
             var agent = new AgentCheckServer(address, agentPort, pick("100%", "up"));
             instances.add(new Instance(address, weight, server, agent));

@@ -11,24 +11,19 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 
-/**
- * Tests for the file descriptor limit. HAProxy reserves a descriptor for each slot, even an unused
- * one.
- */
+/** Tests for the file descriptor limit. HAProxy reserves a descriptor for each slot, even an unused one. */
 @Tag("verify")
 final class DescriptorLimitTest extends ControllerFixture {
     @Test
     void haproxyStartsWhenUnusedSlotsExceedItsDescriptorLimit() throws IOException {
         Path limited = directory.resolve("limited-haproxy");
-        Files.writeString(
-                limited, "#!/bin/sh\nulimit -n 250\nexec " + RealHaproxy.binary() + " \"$@\"\n");
+        Files.writeString(limited, "#!/bin/sh\nulimit -n 250\nexec " + RealHaproxy.binary() + " \"$@\"\n");
         Files.setPosixFilePermissions(limited, PosixFilePermissions.fromString("rwx------"));
         for (int number = 1; number <= 100; number++) {
             registry.put("web", "w" + number, "127.0.1." + number, 9);
         }
-        String text =
-                text("web: {bind: '127.0.0.1:%d', check: {interval: 1m}}".formatted(frontend))
-                        .replace(RealHaproxy.binary(), limited + "\n  max_connections: 30");
+        String text = text("web: {bind: '127.0.0.1:%d', check: {interval: 1m}}".formatted(frontend))
+                .replace(RealHaproxy.binary(), limited + "\n  max_connections: 30");
 
         start(ConfigReader.parse(directory.resolve("input.yaml"), text));
 

@@ -48,22 +48,19 @@ final class FailureCauseTest extends ControllerFixture {
     @Test
     void reportsRefusedConnection() throws Exception {
         registry.put("web", "w", "127.0.0.1", RealHaproxy.freePort());
-        start(
-                "web: {bind: '127.0.0.1:%d', check: {type: none}, backend: [retries 0]}"
-                        .formatted(frontend));
+        start("web: {bind: '127.0.0.1:%d', check: {type: none}, backend: [retries 0]}".formatted(frontend));
         awaitCause("connection failed");
     }
 
     /** Sends requests until the report has this cause. */
     private void awaitCause(String cause) {
         Callable<String> request = () -> httpGet(frontend, "x", "/");
-        await().ignoreExceptions()
-                .untilAsserted(() -> {
-                    try (var clients = Executors.newVirtualThreadPerTaskExecutor()) {
-                        clients.invokeAll(Collections.nCopies(5, request));
-                    }
-                    assertThat(controller.report().at("/services/0/failureCause").asText())
-                            .isEqualTo(cause);
-                });
+        await().ignoreExceptions().untilAsserted(() -> {
+            try (var clients = Executors.newVirtualThreadPerTaskExecutor()) {
+                clients.invokeAll(Collections.nCopies(5, request));
+            }
+            assertThat(controller.report().at("/services/0/failureCause").asText())
+                    .isEqualTo(cause);
+        });
     }
 }

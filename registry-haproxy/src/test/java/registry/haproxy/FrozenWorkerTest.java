@@ -14,8 +14,8 @@ import org.junit.jupiter.api.Test;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Tests the handover of a {@code single_writer} service while an old worker is frozen. That worker
- * may still be connected to the previous writer, so the new writer must not be enabled yet.
+ * Tests the handover of a {@code single_writer} service while an old worker is frozen. That worker may still be
+ * connected to the previous writer, so the new writer must not be enabled yet.
  */
 @Tag("verify")
 @RequiresPrograms("kill")
@@ -26,19 +26,16 @@ final class FrozenWorkerTest extends ControllerFixture {
                 var second = new BackendServer("two")) {
             registry.put("web", "w1", "", first.port());
             registry.put("web", "w2", "", second.port());
-            start(
-                    "web: {mode: tcp, bind: '127.0.0.1:%d', single_writer: true}"
-                            .formatted(frontend));
+            start("web: {mode: tcp, bind: '127.0.0.1:%d', single_writer: true}".formatted(frontend));
             awaitServing(first.port());
             Map<Long, Socket> clients = new HashMap<>();
             for (int count = 0; count < 2; count++) {
                 long worker = processes().workers().iterator().next();
                 clients.put(worker, connectToWriter());
                 master().reload();
-                await().until(() ->
-                        processes().old().contains(worker)
-                                && !processes().workers().isEmpty()
-                                && loadedVersion() > 0);
+                await().until(() -> processes().old().contains(worker)
+                        && !processes().workers().isEmpty()
+                        && loadedVersion() > 0);
             }
 
             // Freeze the old worker that registry-haproxy queries first. The other old worker must
@@ -68,8 +65,8 @@ final class FrozenWorkerTest extends ControllerFixture {
     }
 
     /**
-     * Opens a connection through HAProxy and sends a request. Returns the connection after the
-     * first byte of the response has arrived.
+     * Opens a connection through HAProxy and sends a request. Returns the connection after the first byte of the
+     * response has arrived.
      */
     private Socket connectToWriter() throws Exception {
         var client = new Socket(InetAddress.getLoopbackAddress(), frontend);
@@ -80,7 +77,9 @@ final class FrozenWorkerTest extends ControllerFixture {
     }
 
     private static void signal(String signal, long pid) throws Exception {
-        assertThat(new ProcessBuilder("kill", signal, Long.toString(pid)).start().waitFor())
+        assertThat(new ProcessBuilder("kill", signal, Long.toString(pid))
+                        .start()
+                        .waitFor())
                 .isZero();
     }
 }

@@ -18,8 +18,7 @@ import registry.haproxy.runtime.Slot;
 /** Tests the forwarding headers, the access log and the redirect of generated frontends. */
 @Tag("verify")
 final class GeneratedFrontendTest extends ControllerFixture {
-    private static final String FORGED =
-            "X-Forwarded-For: 192.0.2.1\r\nX-Forwarded-Proto: https\r\n";
+    private static final String FORGED = "X-Forwarded-For: 192.0.2.1\r\nX-Forwarded-Proto: https\r\n";
 
     private static List<String> forwardingHeaders(BackendServer backend) {
         return backend.lastRequest()
@@ -32,29 +31,23 @@ final class GeneratedFrontendTest extends ControllerFixture {
     /** A request that an old worker forwards must arrive unchanged, and be logged once. */
     @ParameterizedTest
     @ValueSource(strings = {"", "frontend: [option forwardfor]", "backend: [option forwardfor]"})
-    void keepsForwardingHeadersOnlyFromTrustedProxiesAndLogsEachRequest(String userLines)
-            throws Exception {
+    void keepsForwardingHeadersOnlyFromTrustedProxiesAndLogsEachRequest(String userLines) throws Exception {
         try (var one = new BackendServer("one")) {
             registry.put("web", "w1", "127.0.0.1", one.port());
-            start(
-                    configWith(
-                            "trusted_proxies: [127.0.0.8/30]\n  global: [log stdout format raw local0]",
-                            web(userLines)));
+            start(configWith(
+                    "trusted_proxies: [127.0.0.8/30]\n  global: [log stdout format raw local0]", web(userLines)));
             awaitSavedState(one.port(), Slot::isUp);
             InetAddress address = InetAddress.getLoopbackAddress();
             try (Socket client = connect();
-                    Socket proxy =
-                            new Socket(address, frontend, InetAddress.ofLiteral("127.0.0.9"), 0)) {
-                List<String> paths =
-                        userLines.isEmpty() ? List.of("/direct", "/forwarded") : List.of("/direct");
+                    Socket proxy = new Socket(address, frontend, InetAddress.ofLiteral("127.0.0.9"), 0)) {
+                List<String> paths = userLines.isEmpty() ? List.of("/direct", "/forwarded") : List.of("/direct");
                 for (String path : paths) {
                     if (path.equals("/forwarded")) {
                         reload();
                     }
                     assertThat(request(client, path, FORGED)).endsWith("one");
                     assertThat(forwardingHeaders(one))
-                            .containsExactly(
-                                    "x-forwarded-for: 127.0.0.1", "x-forwarded-proto: http");
+                            .containsExactly("x-forwarded-for: 127.0.0.1", "x-forwarded-proto: http");
                     assertThat(request(proxy, path, FORGED)).endsWith("one");
                     assertThat(forwardingHeaders(one))
                             .containsExactly(
@@ -62,13 +55,10 @@ final class GeneratedFrontendTest extends ControllerFixture {
                                     "x-forwarded-for: 192.0.2.1",
                                     "x-forwarded-proto: https");
                 }
-                await().untilAsserted(() ->
-                        assertThat(Files.readAllLines(directory.resolve("haproxy.log")))
-                                .filteredOn(line -> line.contains("\"GET /"))
-                                .hasSize(2 * paths.size())
-                                .allMatch(line ->
-                                        line.contains("/forwarded")
-                                                == line.contains("web/forward:web:in")));
+                await().untilAsserted(() -> assertThat(Files.readAllLines(directory.resolve("haproxy.log")))
+                        .filteredOn(line -> line.contains("\"GET /"))
+                        .hasSize(2 * paths.size())
+                        .allMatch(line -> line.contains("/forwarded") == line.contains("web/forward:web:in")));
             }
         }
     }
@@ -90,11 +80,7 @@ final class GeneratedFrontendTest extends ControllerFixture {
     @ParameterizedTest
     @CsvSource({"true, https://a.example/x?y=1", "8443, https://a.example:8443/x?y=1"})
     void redirectsToHttpsExceptAcmeChallenges(String setting, String location) throws Exception {
-        String text =
-                text(web(""))
-                        .replace(
-                                "  entrance:\n",
-                                "  entrance:\n    redirect_https: " + setting + "\n");
+        String text = text(web("")).replace("  entrance:\n", "  entrance:\n    redirect_https: " + setting + "\n");
         start(ConfigReader.parse(directory.resolve("in.yaml"), text));
         await().until(() -> loadedVersion() > 0);
         assertThat(httpGet(sharedFrontend, "a.example:8080", "/x?y=1"))

@@ -50,11 +50,10 @@ final class HaproxyControllerTest extends ControllerFixture {
 
             HaproxyController stopping = controller;
             controller = null;
-            var stop =
-                    new FutureTask<Void>(() -> {
-                        stopping.close();
-                        return null;
-                    });
+            var stop = new FutureTask<Void>(() -> {
+                stopping.close();
+                return null;
+            });
             Thread.startVirtualThread(stop);
             await().until(() -> !RealHaproxy.isListening(frontend));
             finishing.release();
@@ -85,25 +84,18 @@ final class HaproxyControllerTest extends ControllerFixture {
             await().until(() -> masterPid() > 0);
             long before = loadedVersion();
             controller.updateConfig(
-                    config(
-                            routed(
-                                    "[shop.example.org]",
-                                    "[/]",
-                                    "[shop.example.org, \"*\"]",
-                                    "[/blog]")));
+                    config(routed("[shop.example.org]", "[/]", "[shop.example.org, \"*\"]", "[/blog]")));
             await().until(() -> httpGet("shop.example.org", "/blog").endsWith("blog"));
             assertThat(httpGet("shop.example.org", "/blog/x?y=1")).endsWith("blog");
             assertThat(httpGet("shop.example.org", "/blogs")).endsWith("shop");
             // The controller deletes the old route after it has added the new ones.
             await().until(() -> httpGet("a.blog.example.org", "/").startsWith("HTTP/1.1 404"));
             assertThat(httpGet("a.blog.example.org", "/blog")).endsWith("blog");
-            controller.updateConfig(
-                    config(routed("[\"*\"]", "[/blog]", "[never.example.org]", "[/]")));
+            controller.updateConfig(config(routed("[\"*\"]", "[/blog]", "[never.example.org]", "[/]")));
             await().until(() -> httpGet("x", "/blog").endsWith("shop"));
             assertThat(loadedVersion()).isEqualTo(before);
             Path routes = directory.resolve("data/routes-entrance.map");
-            await().until(() ->
-                    Files.readString(routes).equals("*/blog/ shop\nnever.example.org/ blog\n"));
+            await().until(() -> Files.readString(routes).equals("*/blog/ shop\nnever.example.org/ blog\n"));
             // The controller must remove an entry that was added manually, so that HAProxy's map
             // matches the map file again.
             RealHaproxy.send(directory.resolve("ha.sock"), "add map " + routes + " evil/ blog");
@@ -118,8 +110,7 @@ final class HaproxyControllerTest extends ControllerFixture {
           route: {frontend: entrance, hosts: %s, paths: %s}
         blog:
           route: {frontend: entrance, hosts: %s, paths: %s}
-        """
-                .formatted(shopHosts, shopPaths, blogHosts, blogPaths);
+        """.formatted(shopHosts, shopPaths, blogHosts, blogPaths);
     }
 
     private String httpGet(String host, String path) throws IOException {
@@ -132,26 +123,22 @@ final class HaproxyControllerTest extends ControllerFixture {
         registry.put("web", "bad", "nowhere", 20001);
         start(web(""));
         awaitServing(20001);
-        await().untilAsserted(() ->
-                assertThat(getFromMetricsServer("/metrics"))
-                        .startsWith("200 # HELP registry_haproxy_in_sync ")
-                        .contains(
-                                "\nregistry_haproxy_in_sync 1\n",
-                                "# TYPE registry_haproxy_reloads_total counter\n",
-                                "\nregistry_haproxy_service_instances{service=\"web\"} 1\n",
-                                "\nregistry_haproxy_service_skipped{service=\"web\"} 1\n",
-                                "\nregistry_haproxy_service_query_failed{service=\"web\"} 0\n"));
+        await().untilAsserted(() -> assertThat(getFromMetricsServer("/metrics"))
+                .startsWith("200 # HELP registry_haproxy_in_sync ")
+                .contains(
+                        "\nregistry_haproxy_in_sync 1\n",
+                        "# TYPE registry_haproxy_reloads_total counter\n",
+                        "\nregistry_haproxy_service_instances{service=\"web\"} 1\n",
+                        "\nregistry_haproxy_service_skipped{service=\"web\"} 1\n",
+                        "\nregistry_haproxy_service_query_failed{service=\"web\"} 0\n"));
         assertThat(getFromMetricsServer("/health")).startsWith("404");
         registry.stop();
-        await().until(() ->
-                getFromMetricsServer("/metrics")
-                        .contains("service_query_failed{service=\"web\"} 1"));
+        await().until(() -> getFromMetricsServer("/metrics").contains("service_query_failed{service=\"web\"} 1"));
         controller.updateConfig(config(web("backend: [\"unheard-of keyword\"]")));
         await().until(() -> status().contains("unknown keyword"));
         // Simulate a DNS rebinding attack from a web page.
         try (var socket = new Socket(InetAddress.getLoopbackAddress(), metricsPort)) {
-            String request =
-                    "GET /metrics HTTP/1.0\r\nHost: a.example\r\nAccept-Language: en\r\n\r\n";
+            String request = "GET /metrics HTTP/1.0\r\nHost: a.example\r\nAccept-Language: en\r\n\r\n";
             socket.getOutputStream().write(request.getBytes(US_ASCII));
             assertThat(new String(socket.getInputStream().readAllBytes(), US_ASCII))
                     .startsWith("HTTP/1.1 403");
@@ -159,20 +146,18 @@ final class HaproxyControllerTest extends ControllerFixture {
     }
 
     /**
-     * A newly tagged service must be served within seconds, even if services with malicious names
-     * are registered too. Requests to the existing service must not fail meanwhile.
+     * A newly tagged service must be served within seconds, even if services with malicious names are registered too.
+     * Requests to the existing service must not fail meanwhile.
      */
     @Test
     void publishesTaggedServices() throws Exception {
-        String rule =
-                """
+        String rule = """
                 publish:
                   - {tag: public, frontend: entrance, host: "{name}.example.org", balance: leastconn}
                 """;
         // A user-written section already has the backend name that the service "taken" would get.
         Files.writeString(
-                directory.resolve("t"),
-                "defaults\n@defaults\nbackend entrance:public:NAME.example.org:taken\n");
+                directory.resolve("t"), "defaults\n@defaults\nbackend entrance:public:NAME.example.org:taken\n");
         String text = text(web("")).replace("  socket:", "  template: t\n  socket:") + rule;
         ControllerConfig config = ConfigReader.parse(directory.resolve("input.yaml"), text);
         try (var web = new BackendServer("web");
@@ -188,35 +173,30 @@ final class HaproxyControllerTest extends ControllerFixture {
                 registry.tag("hidden", "private");
                 await().until(() ->
                         httpGet(sharedFrontend, "shop.example.org", "/").endsWith("shop"));
-                await().untilAsserted(() ->
-                        assertThat(status())
-                                .contains(
-                                        "taken: haproxy -c: ",
-                                        "x y\\\\nlisten evil: name is not a valid",
-                                        "%[src]: name is not a valid"));
+                await().untilAsserted(() -> assertThat(status())
+                        .contains(
+                                "taken: haproxy -c: ",
+                                "x y\\\\nlisten evil: name is not a valid",
+                                "%[src]: name is not a valid"));
                 load.close();
                 assertThat(load.failures()).isEmpty();
                 // After a reload, the old worker's frontends are stopped. The status must not
                 // report them as a problem.
                 assertThat(status()).doesNotContain(" is not accepting connections: ");
             }
-            assertThat(httpGet(sharedFrontend, "hidden.example.org", "/"))
-                    .startsWith("HTTP/1.1 404");
+            assertThat(httpGet(sharedFrontend, "hidden.example.org", "/")).startsWith("HTTP/1.1 404");
             await().until(() -> !controller.report().hasNonNull("problem"));
             // A restarted controller publishes the same services even if the registry is down.
             registry.stop();
             controller.close();
-            start(
-                    ConfigReader.parse(
-                            directory.resolve("input.yaml"), text.replace("listen:", "#")));
+            start(ConfigReader.parse(directory.resolve("input.yaml"), text.replace("listen:", "#")));
             await().until(() -> httpGet(sharedFrontend, "shop.example.org", "/").endsWith("shop"));
         }
     }
 
     /**
-     * The client sends plaintext requests to the frontend of {@code web}. HAProxy forwards them
-     * over verified TLS to the frontend of {@code inner}, which terminates TLS and forwards them to
-     * the instance.
+     * The client sends plaintext requests to the frontend of {@code web}. HAProxy forwards them over verified TLS to
+     * the frontend of {@code inner}, which terminates TLS and forwards them to the instance.
      */
     @Test
     void terminatesAndVerifiesTls() throws Exception {
@@ -225,8 +205,7 @@ final class HaproxyControllerTest extends ControllerFixture {
         try (var one = new BackendServer("one")) {
             registry.put("inner", "i", "127.0.0.1", one.port());
             registry.put("web", "w", "127.0.0.1", inner);
-            String services =
-                    """
+            String services = """
                     inner:
                       bind: 127.0.0.1:%d
                       tls: {certificate: both.pem}
@@ -236,8 +215,7 @@ final class HaproxyControllerTest extends ControllerFixture {
                     """;
             start(services.formatted(inner, frontend, "localhost"));
             await().until(() -> httpGet("x", "/").endsWith("one"));
-            controller.updateConfig(
-                    config(services.formatted(inner, frontend, "other.example.org")));
+            controller.updateConfig(config(services.formatted(inner, frontend, "other.example.org")));
             await().until(() -> httpGet("x", "/").startsWith("HTTP/1.1 503"));
         }
     }

@@ -31,10 +31,14 @@ import registry.testsupport.RequiresPrograms;
 @Tag("verify")
 @RequiresPrograms("kill")
 class HaproxyMainTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private final int frontend = RealHaproxy.freePort();
     private final int other = RealHaproxy.freePort();
-    @AutoClose private StubRegistry registry;
+
+    @AutoClose
+    private StubRegistry registry;
 
     @BeforeEach
     void setUp() throws IOException {
@@ -44,21 +48,20 @@ class HaproxyMainTest {
     }
 
     private void writeConfig(String extraServices) throws IOException {
-        Files.writeString(
-                directory.resolve("in.yaml"),
-                """
+        Files.writeString(directory.resolve("in.yaml"), """
                 agents: %s
                 data_dir: data
                 haproxy: {config: haproxy.cfg, socket: ha.sock, master_socket: m.sock, binary: "%s"}
                 services:
                   web: {bind: "127.0.0.1:%d"}
                 %s
-                """
-                        .formatted(registry.uri(), RealHaproxy.binary(), frontend, extraServices));
+                """.formatted(
+                        registry.uri(), RealHaproxy.binary(), frontend, extraServices));
     }
 
     private int execute(String command) {
-        return HaproxyMain.execute(command, "-config", directory.resolve("in.yaml").toString());
+        return HaproxyMain.execute(
+                command, "-config", directory.resolve("in.yaml").toString());
     }
 
     @Test
@@ -82,44 +85,36 @@ class HaproxyMainTest {
 
     @Test
     void takesOverHaproxyWithUserConfiguration() throws Exception {
-        String before =
-                """
+        String before = """
                 global
                     stats socket %s mode 600 level admin expose-fd listeners
                 defaults
                     timeout connect 1s
                     timeout client 1s
                     timeout server 1s
-                """
-                        .formatted(directory.resolve("ha.sock"));
+                """.formatted(directory.resolve("ha.sock"));
         Files.writeString(directory.resolve("haproxy.cfg"), before);
         // SITE is set only in HAProxy's environment. To validate this configuration, the
         // controller must read the variable from the running HAProxy.
-        writeConfig(
-                "  site: {bind: '127.0.0.1:%d', frontend: 'http-after-response set-header X-Site \"${SITE}\"'}"
-                        .formatted(other));
-        var command =
-                new ProcessBuilder(
-                                RealHaproxy.binary(),
-                                "-W",
-                                "-S",
-                                directory.resolve("m.sock") + ",level,admin,mode,600",
-                                "-f",
-                                directory.resolve("haproxy.cfg").toString())
-                        .redirectErrorStream(true)
-                        .redirectOutput(Redirect.DISCARD);
+        writeConfig("  site: {bind: '127.0.0.1:%d', frontend: 'http-after-response set-header X-Site \"${SITE}\"'}"
+                .formatted(other));
+        var command = new ProcessBuilder(
+                        RealHaproxy.binary(),
+                        "-W",
+                        "-S",
+                        directory.resolve("m.sock") + ",level,admin,mode,600",
+                        "-f",
+                        directory.resolve("haproxy.cfg").toString())
+                .redirectErrorStream(true)
+                .redirectOutput(Redirect.DISCARD);
         command.environment().put("SITE", "north");
         Process haproxy = command.start();
         try {
-            await().until(() ->
-                    RealHaproxy.send(directory.resolve("m.sock"), "@1 show info")
-                            .orElse("")
-                            .contains("Pid: "));
+            await().until(() -> RealHaproxy.send(directory.resolve("m.sock"), "@1 show info")
+                    .orElse("")
+                    .contains("Pid: "));
             try (var controller =
-                    new HaproxyController(
-                            ConfigReader.read(directory.resolve("in.yaml")),
-                            false,
-                            Redirect.DISCARD)) {
+                    new HaproxyController(ConfigReader.read(directory.resolve("in.yaml")), false, Redirect.DISCARD)) {
                 controller.start();
                 await().until(() -> RealHaproxy.isListening(frontend));
                 await().until(() -> execute("status") == 0);
@@ -145,40 +140,38 @@ class HaproxyMainTest {
     private void setSavedInSync(boolean inSync) throws IOException {
         Path file = directory.resolve("data/status.json");
         String field = "\"inSync\": ";
-        Files.writeString(
-                file, Files.readString(file).replaceFirst(field + "\\w+", field + inSync));
+        Files.writeString(file, Files.readString(file).replaceFirst(field + "\\w+", field + inSync));
     }
 
     private Process run(Path log) throws IOException {
-        return new ProcessBuilder(
-                        List.of(
-                                "sh",
-                                "-c",
-                                "trap '' HUP USR1; exec \"$@\"",
-                                "sh",
-                                System.getProperty("java.home") + "/bin/java",
-                                "-cp",
-                                System.getProperty("java.class.path"),
-                                "-XX:TieredStopAtLevel=1",
-                                // These are the memory settings of bin/registry-haproxy.
-                                "-XX:+UseSerialGC",
-                                "-Xms16m",
-                                "-XX:MaxNewSize=24m",
-                                "-Xmx64m",
-                                "-Djdk.net.hosts.file=" + directory.resolve("hosts"),
-                                HaproxyMain.class.getName(),
-                                "run",
-                                "-exec",
-                                "-config",
-                                directory.resolve("in.yaml").toString()))
+        return new ProcessBuilder(List.of(
+                        "sh",
+                        "-c",
+                        "trap '' HUP USR1; exec \"$@\"",
+                        "sh",
+                        System.getProperty("java.home") + "/bin/java",
+                        "-cp",
+                        System.getProperty("java.class.path"),
+                        "-XX:TieredStopAtLevel=1",
+                        // These are the memory settings of bin/registry-haproxy.
+                        "-XX:+UseSerialGC",
+                        "-Xms16m",
+                        "-XX:MaxNewSize=24m",
+                        "-Xmx64m",
+                        "-Djdk.net.hosts.file=" + directory.resolve("hosts"),
+                        HaproxyMain.class.getName(),
+                        "run",
+                        "-exec",
+                        "-config",
+                        directory.resolve("in.yaml").toString()))
                 .redirectErrorStream(true)
                 .redirectOutput(log.toFile())
                 .start();
     }
 
     /**
-     * The controller must not run out of memory with its default heap. The 300 services have 10
-     * instances each, plus spare slots, so HAProxy lists thousands of servers.
+     * The controller must not run out of memory with its default heap. The 300 services have 10 instances each, plus
+     * spare slots, so HAProxy lists thousands of servers.
      */
     @Test
     void handlesThreeHundredServicesWithDefaultHeap() throws Exception {
@@ -186,8 +179,7 @@ class HaproxyMainTest {
         var services = new StringBuilder("  web-0: {bind: '127.0.0.1:" + other + "'}\n");
         for (int service = 0; service < 300; service++) {
             services.append(
-                    "  s%d: {check: {type: none}, route: {frontend: all, hosts: [s%d]}}\n"
-                            .formatted(service, service));
+                    "  s%d: {check: {type: none}, route: {frontend: all, hosts: [s%d]}}\n".formatted(service, service));
             for (int instance = 0; instance < 10; instance++) {
                 registry.put(
                         "s" + service,
@@ -196,14 +188,11 @@ class HaproxyMainTest {
                         1000 + instance);
             }
         }
-        writeConfig(
-                services + "frontends: {all: {bind: '127.0.0.1:" + RealHaproxy.freePort() + "'}}");
+        writeConfig(services + "frontends: {all: {bind: '127.0.0.1:" + RealHaproxy.freePort() + "'}}");
         Process controller = run(log);
         try {
             await().untilAsserted(() ->
-                    assertThat(servers("s299"))
-                            .as(Files.readString(log))
-                            .contains("10.0.1.49 ", " 1009 "));
+                    assertThat(servers("s299")).as(Files.readString(log)).contains("10.0.1.49 ", " 1009 "));
             registry.put("s299", "i0", "10.9.9.9", 1000);
             await().untilAsserted(() ->
                     assertThat(servers("s299")).as(Files.readString(log)).contains("10.9.9.9 "));
@@ -220,8 +209,8 @@ class HaproxyMainTest {
     }
 
     /**
-     * The controller runs as a separate process. It must handle SIGHUP and SIGUSR1 even if its
-     * parent process had set them to be ignored.
+     * The controller runs as a separate process. It must handle SIGHUP and SIGUSR1 even if its parent process had set
+     * them to be ignored.
      */
     @Test
     void reloadsOnSighupAndStopsHaproxyOnSigterm() throws Exception {
@@ -246,12 +235,10 @@ class HaproxyMainTest {
         assertThat(RealHaproxy.isListening(frontend)).isFalse();
     }
 
-    private static void signal(Process controller, String name)
-            throws IOException, InterruptedException {
-        assertThat(
-                        new ProcessBuilder("kill", "-" + name, Long.toString(controller.pid()))
-                                .start()
-                                .waitFor())
+    private static void signal(Process controller, String name) throws IOException, InterruptedException {
+        assertThat(new ProcessBuilder("kill", "-" + name, Long.toString(controller.pid()))
+                        .start()
+                        .waitFor())
                 .isZero();
     }
 
@@ -260,9 +247,8 @@ class HaproxyMainTest {
         Path log = directory.resolve("log");
         Path hosts = Files.writeString(directory.resolve("hosts"), "127.0.0.5 db.example\n");
         registry.putWith("db", "d1", 1, "\"Address\":\"db.example\",\"Meta\":{\"sql\":\"20005\"}");
-        writeConfig(
-                "  db: {bind: '127.0.0.1:%d', hostnames: true, resolve_interval: 100ms, port_from_meta: sql}"
-                        .formatted(other));
+        writeConfig("  db: {bind: '127.0.0.1:%d', hostnames: true, resolve_interval: 100ms, port_from_meta: sql}"
+                .formatted(other));
         Process process = run(log);
         try {
             awaitOnlyServer("db", "127.0.0.5:20005");
@@ -273,18 +259,14 @@ class HaproxyMainTest {
             Files.writeString(hosts, "");
             await().until(() -> Files.readString(log).contains("last_addresses=[127.0.0.6]"));
             await().until(() ->
-                    savedReport()
-                            .at("/services/1/unresolvedHosts/0")
-                            .asText()
-                            .equals("db.example"));
+                    savedReport().at("/services/1/unresolvedHosts/0").asText().equals("db.example"));
             process.destroy();
             assertThat(process.waitFor(WAIT_SECONDS, SECONDS)).isTrue();
 
             // Change the registered port while the controller is stopped. The DNS lookup still
             // fails, so the restarted controller must combine the new port with the cached IP
             // address.
-            registry.putWith(
-                    "db", "d1", 1, "\"Address\":\"db.example\",\"Meta\":{\"sql\":\"20006\"}");
+            registry.putWith("db", "d1", 1, "\"Address\":\"db.example\",\"Meta\":{\"sql\":\"20006\"}");
             process = run(log);
             awaitOnlyServer("db", "127.0.0.6:20006");
         } finally {
@@ -323,7 +305,12 @@ class HaproxyMainTest {
 
     private Backend awaitDb(Predicate<Backend> condition) {
         return await().ignoreExceptions()
-                .until(() -> StatusBoard.read(directory.resolve("data")).orElseThrow().services().get(1), condition);
+                .until(
+                        () -> StatusBoard.read(directory.resolve("data"))
+                                .orElseThrow()
+                                .services()
+                                .get(1),
+                        condition);
     }
 
     private static Set<String> downAddresses(Backend backend) {
@@ -334,28 +321,28 @@ class HaproxyMainTest {
     }
 
     private JsonNode savedReport() throws IOException {
-        return Json.mapper().valueToTree(StatusBoard.read(directory.resolve("data")).orElse(null));
+        return Json.mapper()
+                .valueToTree(StatusBoard.read(directory.resolve("data")).orElse(null));
     }
 
     private void awaitOnlyServer(String backend, String endpoint) {
         await().ignoreExceptions()
-                .untilAsserted(() ->
-                        assertThat(Slot.parse(servers(backend)).get(backend))
-                                .filteredOn(slot -> slot.isInService() && slot.weight() > 0)
-                                .extracting(slot -> slot.endpoint().toString())
-                                .containsExactly(endpoint));
+                .untilAsserted(() -> assertThat(Slot.parse(servers(backend)).get(backend))
+                        .filteredOn(slot -> slot.isInService() && slot.weight() > 0)
+                        .extracting(slot -> slot.endpoint().toString())
+                        .containsExactly(endpoint));
     }
 
     @Test
     void statusFailsWhileQueryKeepsFailing() throws Exception {
         try (var controller =
-                new HaproxyController(
-                        ConfigReader.read(directory.resolve("in.yaml")), true, Redirect.DISCARD)) {
+                new HaproxyController(ConfigReader.read(directory.resolve("in.yaml")), true, Redirect.DISCARD)) {
             controller.start();
             await().until(() -> execute("status") == 0);
 
             registry.stop();
-            await().until(() -> savedReport().at("/services/0/queryFailingSince").isTextual());
+            await().until(() ->
+                    savedReport().at("/services/0/queryFailingSince").isTextual());
             assertThat(execute("status")).isEqualTo(1);
 
             registry.start();
@@ -367,16 +354,14 @@ class HaproxyMainTest {
     void statusFailsWhenAllInstancesOfServiceAreSkipped() throws Exception {
         registry.put("web", "w2", "web2.example", 20002);
         try (var controller =
-                new HaproxyController(
-                        ConfigReader.read(directory.resolve("in.yaml")), true, Redirect.DISCARD)) {
+                new HaproxyController(ConfigReader.read(directory.resolve("in.yaml")), true, Redirect.DISCARD)) {
             controller.start();
             await().until(() -> execute("status") == 0);
 
             registry.remove("web", "w1");
 
-            await().until(() ->
-                    savedReport().at("/services/0/differences").size() == 1
-                            && savedReport().at("/services/0/instances").asInt() == 0);
+            await().until(() -> savedReport().at("/services/0/differences").size() == 1
+                    && savedReport().at("/services/0/instances").asInt() == 0);
             assertThat(execute("status")).isEqualTo(1);
         }
     }

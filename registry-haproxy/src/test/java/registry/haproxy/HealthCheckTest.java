@@ -17,14 +17,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.haproxy.runtime.Slot;
 
 /**
- * Tests how HAProxy's health checks decide which instances receive traffic, and how server state is
- * preserved across reloads.
+ * Tests how HAProxy's health checks decide which instances receive traffic, and how server state is preserved across
+ * reloads.
  */
 @Tag("verify")
 final class HealthCheckTest extends ControllerFixture {
     /**
-     * Returns the configuration of a service whose check timeout is so long that a stalled check
-     * does not time out during the test.
+     * Returns the configuration of a service whose check timeout is so long that a stalled check does not time out
+     * during the test.
      */
     private String service(String extraSettings) {
         return "web: {bind: '127.0.0.1:%d', check: {path: /health, timeout: 1h}, %s}"
@@ -63,9 +63,7 @@ final class HealthCheckTest extends ControllerFixture {
     void requestToSlowInstanceFinishesAlthoughAllItsChecksFail() throws Exception {
         try (var busy = new BackendServer("busy")) {
             registry.put("web", "w1", "127.0.0.1", busy.port());
-            start(
-                    web("drain: 10m\non_empty: drop")
-                            .replace("/health", "/health, timeout: 300ms, fall: 2"));
+            start(web("drain: 10m\non_empty: drop").replace("/health", "/health, timeout: 300ms, fall: 2"));
             awaitUp(busy.port());
             CompletableFuture<String> response = sendSlowRequestTo(busy);
             busy.stallChecks();
@@ -79,8 +77,8 @@ final class HealthCheckTest extends ControllerFixture {
     }
 
     /**
-     * The {@code slots: 1} case leaves no free slot, so the replica is added by a reload instead of
-     * through the runtime API.
+     * The {@code slots: 1} case leaves no free slot, so the replica is added by a reload instead of through the runtime
+     * API.
      */
     @ParameterizedTest
     @ValueSource(strings = {"mode: tcp", "mode: http", "mode: tcp, slots: 1"})
@@ -103,9 +101,7 @@ final class HealthCheckTest extends ControllerFixture {
     void canceledMaintenanceKeepsConnections() throws Exception {
         try (var primary = new BackendServer("primary")) {
             registry.put("web", "w1", "127.0.0.1", primary.port());
-            start(
-                    service(
-                            "mode: tcp, drain: 10m, server_options: on-marked-down shutdown-sessions"));
+            start(service("mode: tcp, drain: 10m, server_options: on-marked-down shutdown-sessions"));
             awaitUp(primary.port());
             try (Socket client = connect()) {
                 assertThat(request(client, "/", "")).endsWith("primary");
@@ -165,10 +161,7 @@ final class HealthCheckTest extends ControllerFixture {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     true  | backend: [TABLE, SORRY]
                     true  | backend: [cookie SRV insert dynamic, dynamic-cookie-key k], backup: dc2
                     false | backend: [TABLE]
@@ -176,19 +169,13 @@ final class HealthCheckTest extends ControllerFixture {
                     false | backend: [TABLE, SORRY], mode: tcp
                     false | backend: [TABLE, SORRY], single_writer: true
                     """)
-    void startsUncheckedOnlyIfClientsWouldStayOnBackup(boolean isServed, String settings)
-            throws Exception {
+    void startsUncheckedOnlyIfClientsWouldStayOnBackup(boolean isServed, String settings) throws Exception {
         try (var unchecked = new BackendServer("unchecked");
                 var sorry = new BackendServer("sorry")) {
             unchecked.stallChecks();
             registry.put("web", "w1", "127.0.0.1", unchecked.port());
-            start(
-                    service(
-                            settings.replace("TABLE", "stick-table type ip size 1k, stick on src")
-                                    .replace(
-                                            "SORRY",
-                                            "'server sorry 127.0.0.1:%d backup id 99'"
-                                                    .formatted(sorry.port()))));
+            start(service(settings.replace("TABLE", "stick-table type ip size 1k, stick on src")
+                    .replace("SORRY", "'server sorry 127.0.0.1:%d backup id 99'".formatted(sorry.port()))));
             awaitServing(unchecked.port());
             httpGet(frontend, "x", "/");
             assertThat(unchecked.requests()).isEqualTo(isServed ? 1 : 0);
@@ -196,8 +183,8 @@ final class HealthCheckTest extends ControllerFixture {
     }
 
     /**
-     * HAProxy logs a warning when it loads a server as down. With {@code zero-warning}, that
-     * warning would prevent it from starting.
+     * HAProxy logs a warning when it loads a server as down. With {@code zero-warning}, that warning would prevent it
+     * from starting.
      */
     @ParameterizedTest
     @ValueSource(strings = {"mode: tcp", "mode: tcp, server_options: agent-check agent-port 1"})
@@ -234,9 +221,9 @@ final class HealthCheckTest extends ControllerFixture {
     }
 
     /**
-     * During a reload, an instance may change after HAProxy has read haproxy.cfg but before HAProxy
-     * reads the state file. The state file is then newer than the configuration, but it must not
-     * override the configured server addresses.
+     * During a reload, an instance may change after HAProxy has read haproxy.cfg but before HAProxy reads the state
+     * file. The state file is then newer than the configuration, but it must not override the configured server
+     * addresses.
      */
     @Test
     void savedStateNeverChangesTheAddressOfAServer() throws Exception {

@@ -18,8 +18,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * An open-loop load generator, which sends requests at a fixed rate without waiting for responses.
- * Half of the requests use a new connection, and half reuse keep-alive connections.
+ * An open-loop load generator, which sends requests at a fixed rate without waiting for responses. Half of the requests
+ * use a new connection, and half reuse keep-alive connections.
  */
 final class LoadClient implements AutoCloseable {
     private final int port;
@@ -54,15 +54,12 @@ final class LoadClient implements AutoCloseable {
             if (socket == null) {
                 socket = new Socket();
                 socket.connect(
-                        new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
-                        (int) WAKEUP_TIMEOUT.toMillis());
+                        new InetSocketAddress(InetAddress.getLoopbackAddress(), port), (int) WAKEUP_TIMEOUT.toMillis());
                 socket.setSoTimeout((int) WAKEUP_TIMEOUT.toMillis());
             }
             String close = keepAlive ? "" : "Connection: close\r\n";
             socket.getOutputStream()
-                    .write(
-                            ("GET / HTTP/1.1\r\nHost: test\r\n" + close + "\r\n")
-                                    .getBytes(StandardCharsets.US_ASCII));
+                    .write(("GET / HTTP/1.1\r\nHost: test\r\n" + close + "\r\n").getBytes(StandardCharsets.US_ASCII));
             InputStream in = socket.getInputStream();
             var headers = new StringBuilder();
             while (headers.indexOf("\r\n\r\n") < 0) {
@@ -74,14 +71,12 @@ final class LoadClient implements AutoCloseable {
             }
             String text = headers.toString().toLowerCase(Locale.ROOT);
             if (!text.startsWith("http/1.1 200")) {
-                failures.add(
-                        (keepAlive ? "kept: " : "new: ")
-                                + text.lines().findFirst().orElse("nothing"));
+                failures.add((keepAlive ? "kept: " : "new: ")
+                        + text.lines().findFirst().orElse("nothing"));
                 socket.close();
                 return;
             }
-            int length =
-                    Integer.parseInt(text.replaceFirst("(?s).*content-length: (\\d+).*", "$1"));
+            int length = Integer.parseInt(text.replaceFirst("(?s).*content-length: (\\d+).*", "$1"));
             String name = new String(in.readNBytes(length), StandardCharsets.US_ASCII);
             responses.computeIfAbsent(name, n -> new AtomicInteger()).incrementAndGet();
             if (keepAlive && !text.contains("connection: close")) {

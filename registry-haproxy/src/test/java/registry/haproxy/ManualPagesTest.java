@@ -28,10 +28,9 @@ class ManualPagesTest {
     })
     void bashCompletesCommandsAndOptions(String typed, String offered) throws Exception {
         List<String> words = List.of(typed.split(" ", -1));
-        String script =
-                ManualPages.completion()
-                        + "COMP_WORDS=(%s)\nCOMP_CWORD=%d\n_registry_haproxy\necho \"${COMPREPLY[@]}\"\n"
-                                .formatted(typed, words.size() - 1);
+        String script = ManualPages.completion()
+                + "COMP_WORDS=(%s)\nCOMP_CWORD=%d\n_registry_haproxy\necho \"${COMPREPLY[@]}\"\n"
+                        .formatted(typed, words.size() - 1);
         Process bash = new ProcessBuilder("bash", "--norc", "-c", script).start();
         assertThat(new String(bash.getInputStream().readAllBytes(), UTF_8).strip())
                 .isEqualTo(offered);

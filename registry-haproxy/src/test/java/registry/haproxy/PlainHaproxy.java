@@ -15,18 +15,17 @@ final class PlainHaproxy implements AutoCloseable {
     /** Starts HAProxy with the given sections, which must not include {@code global}. */
     PlainHaproxy(Path directory, String sections) throws IOException {
         this.directory = directory;
-        master =
-                new ProcessBuilder(
-                                RealHaproxy.binary(),
-                                "-W",
-                                "-db",
-                                "-S",
-                                masterSocket().toString(),
-                                "-f",
-                                write(sections).toString())
-                        .redirectErrorStream(true)
-                        .redirectOutput(directory.resolve("plain.log").toFile())
-                        .start();
+        master = new ProcessBuilder(
+                        RealHaproxy.binary(),
+                        "-W",
+                        "-db",
+                        "-S",
+                        masterSocket().toString(),
+                        "-f",
+                        write(sections).toString())
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve("plain.log").toFile())
+                .start();
         await().until(this::info, this::isCurrent);
     }
 
@@ -44,19 +43,14 @@ final class PlainHaproxy implements AutoCloseable {
     }
 
     private Path write(String sections) throws IOException {
-        String text =
-                """
+        String text = """
                 global
                     description version %d
                     maxconn 500
                     localpeer local
                     stats socket %s/plain.sock level admin expose-fd listeners
                 %s
-                """
-                        .formatted(
-                                ++version,
-                                directory,
-                                sections.replaceAll("stick-table .*", "$0 peers tables"));
+                """.formatted(++version, directory, sections.replaceAll("stick-table .*", "$0 peers tables"));
         if (text.contains("peers tables")) {
             text += "peers tables\nbind %s/peer.sock\nserver local\n".formatted(directory);
         }

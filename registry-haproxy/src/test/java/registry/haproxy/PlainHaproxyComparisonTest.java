@@ -35,11 +35,10 @@ import registry.api.json.Json;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Sends the same random requests through a managed HAProxy and through a static configuration with
- * the same rules and servers, before and after a reload and during a graceful stop. The managed
- * proxy must never run a request more often, move a client that the static proxy keeps on one
- * instance, or fail a request that the static proxy serves. The one exception is the retry of an
- * idempotent request whose connection closed without a response.
+ * Sends the same random requests through a managed HAProxy and through a static configuration with the same rules and
+ * servers, before and after a reload and during a graceful stop. The managed proxy must never run a request more often,
+ * move a client that the static proxy keeps on one instance, or fail a request that the static proxy serves. The one
+ * exception is the retry of an idempotent request whose connection closed without a response.
  */
 @Tag("verify")
 @RequiresPrograms("kill")
@@ -51,15 +50,13 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
     private static final Duration SERVER_TIMEOUT = Duration.ofSeconds(3);
     private static final List<String> METHODS = List.of("GET", "DELETE", "POST", "PATCH", "LOCK");
 
-    private static final String DEFAULTS =
-            """
+    private static final String DEFAULTS = """
             defaults
                 mode http
                 timeout connect 2s
                 timeout client 50s
                 timeout server %ds
-            """
-                    .formatted(SERVER_TIMEOUT.toSeconds());
+            """.formatted(SERVER_TIMEOUT.toSeconds());
 
     /** What the instance does with a request. */
     private enum Behavior {
@@ -71,8 +68,7 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
         DROP
     }
 
-    record Rules(
-            boolean isTemplate, boolean isSticky, List<String> frontend, List<String> backend) {}
+    record Rules(boolean isTemplate, boolean isSticky, List<String> frontend, List<String> backend) {}
 
     private record Request(String id, String method, Behavior behavior) {}
 
@@ -89,24 +85,16 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
     static Stream<Rules> rules() {
         List<String> tenant = List.of("http-request set-var(txn.tenant) req.hdr(user)");
         List<String> hash = List.of("balance hash var(txn.tenant)", "hash-type consistent");
-        List<String> cookie =
-                List.of("cookie SRV insert indirect nocache dynamic", "dynamic-cookie-key k");
-        List<String> timeout =
-                List.of(
-                        "http-request set-timeout server 20s if { path_beg /SLOW }",
-                        "http-request add-header X-Rule once");
-        List<String> table =
-                List.of("stick-table type string size 1k expire 1h", "stick on req.hdr(user)");
+        List<String> cookie = List.of("cookie SRV insert indirect nocache dynamic", "dynamic-cookie-key k");
+        List<String> timeout = List.of(
+                "http-request set-timeout server 20s if { path_beg /SLOW }", "http-request add-header X-Rule once");
+        List<String> table = List.of("stick-table type string size 1k expire 1h", "stick on req.hdr(user)");
         return Stream.of(
                 new Rules(false, false, List.of(), List.of()),
                 new Rules(false, true, tenant, hash),
                 new Rules(true, true, tenant, hash),
                 new Rules(false, true, List.of(), concat(cookie, timeout)),
-                new Rules(
-                        true,
-                        true,
-                        List.of("http-request add-header X-Rule front"),
-                        concat(table, timeout)));
+                new Rules(true, true, List.of("http-request add-header X-Rule front"), concat(table, timeout)));
     }
 
     private static List<String> concat(List<String> first, List<String> second) {
@@ -126,9 +114,7 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
         boolean hasTable = String.join("", rules.backend()).contains("stick-table");
         if (hasTable) {
             // HAProxy 2.6 passes on its tables only after its first ten seconds.
-            awaitBoth(
-                    "show info",
-                    info -> info.matches("(?s).*Uptime_sec: (1[1-9]|[2-9]\\d|\\d{3,})\n.*"));
+            awaitBoth("show info", info -> info.matches("(?s).*Uptime_sec: (1[1-9]|[2-9]\\d|\\d{3,})\n.*"));
         }
         connectAll(managedClients, plainClients);
         reloadBoth();
@@ -141,8 +127,7 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
         long managedMaster = masterPid();
         controller.detach();
         signal("-USR1", managedMaster, plain.pid());
-        await().until(() ->
-                !RealHaproxy.isListening(frontend) && !RealHaproxy.isListening(plainPort));
+        await().until(() -> !RealHaproxy.isListening(frontend) && !RealHaproxy.isListening(plainPort));
         compare("stop", managedClients, plainClients);
 
         for (int i = 0; i < CLIENTS && rules.isSticky(); i++) {
@@ -168,17 +153,13 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
     }
 
     /** Sends one random request from each pair of clients, and compares the outcomes. */
-    private void compare(String phase, List<Client> managed, List<Client> reference)
-            throws Exception {
+    private void compare(String phase, List<Client> managed, List<Client> reference) throws Exception {
         List<Request> requests = new ArrayList<>();
         List<Callable<Response>> calls = new ArrayList<>();
         for (int i = 0; i < CLIENTS; i++) {
             // A retry may move a client, so only the last four send requests that are dropped.
-            Behavior behavior =
-                    i >= CLIENTS - 4 ? Behavior.DROP : Behavior.values()[random.nextInt(3)];
-            var request =
-                    new Request(
-                            phase + "-" + i, METHODS.get(random.nextInt(METHODS.size())), behavior);
+            Behavior behavior = i >= CLIENTS - 4 ? Behavior.DROP : Behavior.values()[random.nextInt(3)];
+            var request = new Request(phase + "-" + i, METHODS.get(random.nextInt(METHODS.size())), behavior);
             requests.add(request);
             for (Client client : List.of(managed.get(i), reference.get(i))) {
                 calls.add(() -> client.send(request));
@@ -192,15 +173,11 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
             Request request = requests.get(i);
             Response actual = responses.get(2 * i).get();
             Response expected = responses.get(2 * i + 1).get();
-            boolean mayRetry =
-                    request.behavior() == Behavior.DROP
-                            && Set.of("GET", "DELETE").contains(request.method());
+            boolean mayRetry = request.behavior() == Behavior.DROP
+                    && Set.of("GET", "DELETE").contains(request.method());
             softly.assertThat(runs.getOrDefault("managed " + request.id(), 0))
                     .as("runs of %s with seed %d", request, SEED)
-                    .isLessThanOrEqualTo(
-                            mayRetry
-                                    ? MAX_ATTEMPTS
-                                    : runs.getOrDefault("plain " + request.id(), 0));
+                    .isLessThanOrEqualTo(mayRetry ? MAX_ATTEMPTS : runs.getOrDefault("plain " + request.id(), 0));
             if (!expected.instance().isEmpty()) {
                 softly.assertThat(actual.status() + " " + actual.seenByInstance())
                         .as("response to %s with seed %d", request, SEED)
@@ -213,16 +190,15 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
     private void connectAll(List<Client> managed, List<Client> reference) throws IOException {
         for (Client client : Stream.concat(managed.stream(), reference.stream()).toList()) {
             client.disconnect();
-            assertThat(client.send(new Request("connect", "GET", Behavior.RESPOND)).status())
+            assertThat(client.send(new Request("connect", "GET", Behavior.RESPOND))
+                            .status())
                     .isEqualTo(200);
         }
     }
 
     private void startInstances() throws IOException {
         for (int number = 1; number <= INSTANCES; number++) {
-            var server =
-                    HttpServer.create(
-                            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 256);
+            var server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 256);
             server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
             server.createContext("/", this::handle);
             server.start();
@@ -241,21 +217,19 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
             if (behavior == Behavior.SLOW) {
                 await().pollDelay(SERVER_TIMEOUT.plusSeconds(2)).until(() -> true);
             }
-            byte[] body =
-                    "%d %s %s"
-                            .formatted(
-                                    exchange.getLocalAddress().getPort(),
-                                    exchange.getRequestMethod(),
-                                    exchange.getRequestHeaders().get("X-Rule"))
-                            .getBytes(US_ASCII);
+            byte[] body = "%d %s %s"
+                    .formatted(
+                            exchange.getLocalAddress().getPort(),
+                            exchange.getRequestMethod(),
+                            exchange.getRequestHeaders().get("X-Rule"))
+                    .getBytes(US_ASCII);
             exchange.getResponseHeaders().set("X-Instance", "true");
             exchange.sendResponseHeaders(behavior == Behavior.FAIL ? 500 : 200, body.length);
             exchange.getResponseBody().write(body);
         }
     }
 
-    private static String sections(
-            Rules rules, int port, boolean keepsIdleClients, String servers) {
+    private static String sections(Rules rules, int port, boolean keepsIdleClients, String servers) {
         return DEFAULTS
                 + "frontend site\nbind 127.0.0.1:%d\n%s\n%s\ndefault_backend web\nbackend web\nbalance roundrobin\n%s\n%s\n"
                         .formatted(
@@ -268,22 +242,15 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
 
     private void startManaged(Rules rules) throws IOException {
         if (rules.isTemplate()) {
-            Files.writeString(
-                    directory.resolve("template"), sections(rules, frontend, true, "@servers web"));
+            Files.writeString(directory.resolve("template"), sections(rules, frontend, true, "@servers web"));
             start(configWith("template: template", "web: {}"));
         } else {
-            String service =
-                    "web: {bind: '127.0.0.1:%d', frontend: %s, backend: %s}"
-                            .formatted(frontend, json(rules.frontend()), json(rules.backend()));
-            start(
-                    configWith(
-                            "timeout: {server: %ds}".formatted(SERVER_TIMEOUT.toSeconds()),
-                            service));
+            String service = "web: {bind: '127.0.0.1:%d', frontend: %s, backend: %s}"
+                    .formatted(frontend, json(rules.frontend()), json(rules.backend()));
+            start(configWith("timeout: {server: %ds}".formatted(SERVER_TIMEOUT.toSeconds()), service));
         }
         awaitServing(
-                instances.stream()
-                        .map(server -> server.getAddress().getPort())
-                        .toArray(Integer[]::new));
+                instances.stream().map(server -> server.getAddress().getPort()).toArray(Integer[]::new));
     }
 
     private static String json(List<String> lines) {
@@ -293,25 +260,19 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
     private void startPlain(Rules rules) throws IOException {
         var servers = new StringBuilder();
         for (HttpServer instance : instances) {
-            servers.append(
-                    "server s%1$d 127.0.0.1:%1$d check\n"
-                            .formatted(instance.getAddress().getPort()));
+            servers.append("server s%1$d 127.0.0.1:%1$d check\n"
+                    .formatted(instance.getAddress().getPort()));
         }
-        boolean keepsIdleClients =
-                file().replaceFirst("(?s).*\nfrontend (web:in|site)\n(.*?)default_backend.*", "$2")
-                        .contains("idle-close-on-response");
-        plain =
-                new PlainHaproxy(
-                        directory,
-                        sections(rules, plainPort, keepsIdleClients, servers.toString()));
+        boolean keepsIdleClients = file().replaceFirst("(?s).*\nfrontend (web:in|site)\n(.*?)default_backend.*", "$2")
+                .contains("idle-close-on-response");
+        plain = new PlainHaproxy(directory, sections(rules, plainPort, keepsIdleClients, servers.toString()));
     }
 
     private void awaitBoth(String command, Predicate<String> condition) {
         for (String socket : List.of("master.sock", "plain-master.sock")) {
             await().until(
-                            () ->
-                                    RealHaproxy.send(directory.resolve(socket), "@1 " + command)
-                                            .orElse(""),
+                            () -> RealHaproxy.send(directory.resolve(socket), "@1 " + command)
+                                    .orElse(""),
                             condition);
         }
     }
@@ -319,16 +280,17 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
     private void reloadBoth() throws Exception {
         signal("-USR2", masterPid(), plain.pid());
         for (String socket : List.of("master.sock", "plain-master.sock")) {
-            await().until(() ->
-                    RealHaproxy.send(directory.resolve(socket), "show proc")
-                            .orElse("")
-                            .matches("(?s).*master\\s+1 .*# workers\n\\d+.*"));
+            await().until(() -> RealHaproxy.send(directory.resolve(socket), "show proc")
+                    .orElse("")
+                    .matches("(?s).*master\\s+1 .*# workers\n\\d+.*"));
         }
         awaitBoth("show info", info -> info.contains("Stopping: 0"));
     }
 
     private static void signal(String signal, long first, long second) throws Exception {
-        assertThat(new ProcessBuilder("kill", signal, "" + first, "" + second).start().waitFor())
+        assertThat(new ProcessBuilder("kill", signal, "" + first, "" + second)
+                        .start()
+                        .waitFor())
                 .isZero();
     }
 
@@ -362,13 +324,7 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
                 socket.setSoTimeout(120_000);
                 String text =
                         "%s /%s HTTP/1.1\r\nHost: x\r\nId: %s %s\r\nUser: u%d\r\nCookie: %s\r\nContent-Length: 0\r\n\r\n"
-                                .formatted(
-                                        request.method(),
-                                        request.behavior(),
-                                        proxy,
-                                        request.id(),
-                                        number,
-                                        cookie);
+                                .formatted(request.method(), request.behavior(), proxy, request.id(), number, cookie);
                 socket.getOutputStream().write(text.getBytes(US_ASCII));
                 return parse(readResponse(socket));
             } catch (IOException e) {
@@ -384,8 +340,7 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
             if (response.contains("set-cookie: ")) {
                 cookie = response.replaceFirst("(?s).*set-cookie: ([^;]*).*", "$1");
             }
-            int status =
-                    response.startsWith("HTTP/") ? Integer.parseInt(response.substring(9, 12)) : 0;
+            int status = response.startsWith("HTTP/") ? Integer.parseInt(response.substring(9, 12)) : 0;
             if (!response.contains("x-instance")) {
                 return new Response(status, "", "");
             }

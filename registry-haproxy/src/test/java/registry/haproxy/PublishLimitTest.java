@@ -32,20 +32,18 @@ import registry.haproxy.reconcile.PublishedServices;
 @Tag("verify")
 @Execution(ExecutionMode.SAME_THREAD)
 class PublishLimitTest extends ControllerFixture {
-    private static final String RULE =
-            "publish: [{tag: public, frontend: entrance, host: '{name}.org'}]";
+    private static final String RULE = "publish: [{tag: public, frontend: entrance, host: '{name}.org'}]";
 
     private final Logger log = (Logger) LoggerFactory.getLogger(PublishedServices.class);
     private final List<String> loggedPauses = new CopyOnWriteArrayList<>();
-    private final AppenderBase<ILoggingEvent> appender =
-            new AppenderBase<>() {
-                @Override
-                protected void append(ILoggingEvent event) {
-                    if (event.getMessage().startsWith("publishing paused")) {
-                        loggedPauses.add(event.getFormattedMessage());
-                    }
-                }
-            };
+    private final AppenderBase<ILoggingEvent> appender = new AppenderBase<>() {
+        @Override
+        protected void append(ILoggingEvent event) {
+            if (event.getMessage().startsWith("publishing paused")) {
+                loggedPauses.add(event.getFormattedMessage());
+            }
+        }
+    };
 
     private final VirtualClock clock = new VirtualClock();
     private final List<ControllerConfig> changes = new ArrayList<>();
@@ -114,11 +112,10 @@ class PublishLimitTest extends ControllerFixture {
     }
 
     /**
-     * Runs the watch in virtual time. Each of its queries finds a new service for each prefix.
-     * HAProxy rejects those with the prefix {@code taken}.
+     * Runs the watch in virtual time. Each of its queries finds a new service for each prefix. HAProxy rejects those
+     * with the prefix {@code taken}.
      */
-    private void publish(int count, LongSupplier reloadRequests, String... prefixes)
-            throws IOException {
+    private void publish(int count, LongSupplier reloadRequests, String... prefixes) throws IOException {
         var template = new StringBuilder("defaults\n@defaults\n");
         for (int number = 0; number < count; number++) {
             template.append("backend entrance:public:NAME.org:taken%d\n".formatted(number));
@@ -126,21 +123,17 @@ class PublishLimitTest extends ControllerFixture {
         Files.writeString(directory.resolve("t"), template);
         String text = text(web("")).replace("  socket:", "  template: t\n  socket:") + RULE;
         ControllerConfig config = ConfigReader.parse(directory.resolve("input.yaml"), text);
-        Runnable register =
-                () ->
-                        List.of(prefixes)
-                                .forEach(each -> registry.tag(each + changes.size(), "public"));
-        SleeplessClock.Sleeper sleeper =
-                delay -> {
-                    if (delay.toMillis() > 500) {
-                        pauses.add(changes.size());
-                    }
-                    clock.advance(delay);
-                    if (changes.size() == count) {
-                        throw new InterruptedException();
-                    }
-                    register.run();
-                };
+        Runnable register = () -> List.of(prefixes).forEach(each -> registry.tag(each + changes.size(), "public"));
+        SleeplessClock.Sleeper sleeper = delay -> {
+            if (delay.toMillis() > 500) {
+                pauses.add(changes.size());
+            }
+            clock.advance(delay);
+            if (changes.size() == count) {
+                throw new InterruptedException();
+            }
+            register.run();
+        };
         register.run();
         try (var agent = new RegistryClient(registry.uri(), null)) {
             new PublishedServices(

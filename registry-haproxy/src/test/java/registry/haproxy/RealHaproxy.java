@@ -22,16 +22,16 @@ public final class RealHaproxy {
     static final Duration SOCKET_TIMEOUT = Duration.ofSeconds(5);
 
     /**
-     * A UDP socket for each port that {@link #freePort} has reserved. The sockets stay open, so
-     * that other test JVMs cannot allocate the same port number before HAProxy binds the TCP port.
+     * A UDP socket for each port that {@link #freePort} has reserved. The sockets stay open, so that other test JVMs
+     * cannot allocate the same port number before HAProxy binds the TCP port.
      */
     private static final Map<Integer, DatagramSocket> RESERVATIONS = new ConcurrentHashMap<>();
 
     private RealHaproxy() {}
 
     /**
-     * Returns the path of the HAProxy binary. The path in the system property {@code haproxy} is
-     * tried first. If HAProxy is missing, this method throws {@link Prerequisites#unmet}.
+     * Returns the path of the HAProxy binary. The path in the system property {@code haproxy} is tried first. If
+     * HAProxy is missing, this method throws {@link Prerequisites#unmet}.
      */
     public static String binary() {
         return Stream.of(
@@ -42,13 +42,12 @@ public final class RealHaproxy {
                 .filter(path -> Files.isExecutable(Path.of(path)))
                 .findFirst()
                 .orElseThrow(() ->
-                        Prerequisites.unmet(
-                                "this test requires HAProxy; install it with: apt-get install haproxy"));
+                        Prerequisites.unmet("this test requires HAProxy; install it with: apt-get install haproxy"));
     }
 
     /**
-     * Returns a free port below the ephemeral range, so that an outgoing connection cannot take it
-     * before HAProxy binds it.
+     * Returns a free port below the ephemeral range, so that an outgoing connection cannot take it before HAProxy binds
+     * it.
      */
     static int freePort() {
         var random = new SplittableRandom();

@@ -9,10 +9,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import registry.api.Session;
 import registry.haproxy.runtime.RuntimeApi;
 
-/**
- * A fake runtime API that records commands and replies like HAProxy 2.6, unless a reply has been
- * stubbed.
- */
+/** A fake runtime API that records commands and replies like HAProxy 2.6, unless a reply has been stubbed. */
 public final class RecordingRuntimeApi implements RuntimeApi {
     public static final String HEADER =
             "1\n# be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight srv_time_since_last_change srv_port srv_check_status srv_agent_state srv_check_state\n";
@@ -25,9 +22,7 @@ public final class RecordingRuntimeApi implements RuntimeApi {
         return this;
     }
 
-    /**
-     * Returns the {@code set} and {@code shutdown} commands in the order in which they were sent.
-     */
+    /** Returns the {@code set} and {@code shutdown} commands in the order in which they were sent. */
     public List<String> changes() {
         return sent.stream()
                 .filter(command -> command.startsWith("set ") || command.startsWith("shutdown "))

@@ -15,8 +15,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Tests replacing and renaming a service. Clients must be able to finish their requests, and the
- * old backend must not keep the new configuration from loading.
+ * Tests replacing and renaming a service. Clients must be able to finish their requests, and the old backend must not
+ * keep the new configuration from loading.
  */
 @Tag("verify")
 final class RemovedServiceTest extends ControllerFixture {
@@ -53,8 +53,7 @@ final class RemovedServiceTest extends ControllerFixture {
 
     @Test
     void removedServiceKeepsItsDrainTimeAcrossARestart() throws Exception {
-        String old =
-                "old: {mode: tcp, bind: '127.0.0.1:%d', drain: 5s}\nweb: {}".formatted(frontend);
+        String old = "old: {mode: tcp, bind: '127.0.0.1:%d', drain: 5s}\nweb: {}".formatted(frontend);
         try (var one = new BackendServer("one")) {
             registry.put("old", "o1", "127.0.0.1", one.port());
             start(old);

@@ -29,8 +29,8 @@ import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 
 /**
- * Sends generated requests through a real HAProxy, and compares the results with a model of the
- * matching rules in {@code docs/guides/haproxy-routing.md}.
+ * Sends generated requests through a real HAProxy, and compares the results with a model of the matching rules in
+ * {@code docs/guides/haproxy-routing.md}.
  */
 @Tag("verify")
 final class RoutingModelTest extends ControllerFixture {
@@ -39,23 +39,20 @@ final class RoutingModelTest extends ControllerFixture {
 
     private record Route(String service, String host, String path) {}
 
-    private static final List<Route> ROUTES =
-            List.of(
-                    new Route("shop", "shop.example.org", ""),
-                    new Route("admin", "shop.example.org", "/admin"),
-                    new Route("users", "shop.example.org", "/admin/users"),
-                    new Route("tenants", "*.example.org", "/users"),
-                    new Route("internal", "my_app", "/admin"),
-                    new Route("api", "*", "/api"));
+    private static final List<Route> ROUTES = List.of(
+            new Route("shop", "shop.example.org", ""),
+            new Route("admin", "shop.example.org", "/admin"),
+            new Route("users", "shop.example.org", "/admin/users"),
+            new Route("tenants", "*.example.org", "/users"),
+            new Route("internal", "my_app", "/admin"),
+            new Route("api", "*", "/api"));
 
     private static final List<String> HOSTS =
-            words(
-                    "shop.example.org shop.example.org SHOP.Example.org shop.example.org. a-1.example.org"
-                            + " a.b.example.org example.org shop.example.organic my_app 10.0.0.1 [fd00::1]");
+            words("shop.example.org shop.example.org SHOP.Example.org shop.example.org. a-1.example.org"
+                    + " a.b.example.org example.org shop.example.organic my_app 10.0.0.1 [fd00::1]");
     private static final List<String> PORTS = List.of("", "", ":8080", ":443");
     private static final List<String> SEGMENTS =
-            words(
-                    "/admin /admin /users /users /api /api /apis /ADMIN / /. /.. /%2e%2e /api%2Fx /api;x /a,b");
+            words("/admin /admin /users /users /api /api /apis /ADMIN / /. /.. /%2e%2e /api%2Fx /api;x /a,b");
     private static final List<String> QUERIES = List.of("", "", "?", "?next=/admin/");
     private static final List<String> INJECTIONS =
             words("/admin /api / , ,my_app my_app, : :x @ @my_app ? # \\ * . \t \" %2f");
@@ -117,17 +114,15 @@ final class RoutingModelTest extends ControllerFixture {
             }
         }
         assertThat(violations).as("seed %d", SEED).isEmpty();
-        await().until(() ->
-                Files.readString(directory.resolve("haproxy.log")).contains("/forward:entrance "));
+        await().until(() -> Files.readString(directory.resolve("haproxy.log")).contains("/forward:entrance "));
     }
 
     @Test
     void documentedRuleRejectsOnlyAmbiguousPaths() throws Exception {
-        String rule =
-                Files.readAllLines(Path.of("../docs/guides/haproxy-routing.md")).stream()
-                        .filter(line -> line.contains("path_reg"))
-                        .findFirst()
-                        .orElseThrow();
+        String rule = Files.readAllLines(Path.of("../docs/guides/haproxy-routing.md")).stream()
+                .filter(line -> line.contains("path_reg"))
+                .findFirst()
+                .orElseThrow();
         startWith("    frontend:\n      - " + rule + "\n");
         for (String path : words("/../x /.. /./x /%2E%2e/x /..;/x /a%2Fb /a%5cb /a\\b //x")) {
             assertThat(httpGet(frontend, "x", "/api" + path)).as(path).startsWith("HTTP/1.1 400");
@@ -143,19 +138,15 @@ final class RoutingModelTest extends ControllerFixture {
             var backend = new BackendServer(route.service);
             backends.put(route.service, backend);
             registry.put(route.service, route.service, "127.0.0.1", backend.port());
-            services.append(
-                    "%s: {check: {type: none}, route: {frontend: entrance, hosts: ['%s'], paths: [%s/]}}\n"
-                            .formatted(route.service, route.host, route.path));
+            services.append("%s: {check: {type: none}, route: {frontend: entrance, hosts: ['%s'], paths: [%s/]}}\n"
+                    .formatted(route.service, route.host, route.path));
         }
-        String text =
-                text(services.toString())
-                        .replace("  config:", "  global: [log stdout format raw local0]\n  config:")
-                        .replace("  entrance:\n", "  entrance:\n" + frontendSettings);
+        String text = text(services.toString())
+                .replace("  config:", "  global: [log stdout format raw local0]\n  config:")
+                .replace("  entrance:\n", "  entrance:\n" + frontendSettings);
         start(ConfigReader.parse(directory.resolve("in.yaml"), text));
         backends.forEach((name, backend) ->
-                await().until(() ->
-                        serving(name).contains(backend.port())
-                                && file().contains(":" + backend.port())));
+                await().until(() -> serving(name).contains(backend.port()) && file().contains(":" + backend.port())));
     }
 
     /** Returns the only service that a request may reach. */
@@ -171,9 +162,8 @@ final class RoutingModelTest extends ControllerFixture {
         return ROUTES.stream()
                 .filter(route -> precedence.contains(route.host))
                 .filter(route -> path.equals(route.path) || path.startsWith(route.path + "/"))
-                .min(
-                        Comparator.comparingInt((Route route) -> precedence.indexOf(route.host))
-                                .thenComparingInt(route -> -route.path.length()))
+                .min(Comparator.comparingInt((Route route) -> precedence.indexOf(route.host))
+                        .thenComparingInt(route -> -route.path.length()))
                 .map(Route::service)
                 .orElse(NO_SERVICE);
     }
@@ -185,37 +175,33 @@ final class RoutingModelTest extends ControllerFixture {
     private void check(String protocol, Request request, String body) {
         BackendServer backend = backends.get(body);
         if (backend == null) {
-            if (request.isValid
-                    && !(model(request).equals(NO_SERVICE) && body.equals("no route\n"))) {
+            if (request.isValid && !(model(request).equals(NO_SERVICE) && body.equals("no route\n"))) {
                 violations.add("%s %s was not routed: %s".formatted(protocol, request, body));
             }
             return;
         }
         List<String> lines = backend.lastRequest().lines().toList();
         String target = lines.getFirst().split(" ", -1)[1];
-        List<String> hosts =
-                lines.stream()
-                        .filter(line -> line.startsWith("host: "))
-                        .map(line -> line.substring(6))
-                        .toList();
+        List<String> hosts = lines.stream()
+                .filter(line -> line.startsWith("host: "))
+                .map(line -> line.substring(6))
+                .toList();
         // HAProxy may normalize the spelling of an unusual host, for example an empty port.
-        boolean isUnchanged =
-                request.isValid
-                        ? List.of(request.path, request.target()).contains(target)
-                                && hosts.equals(request.namedHost())
-                        : target.replaceFirst("^http://[^/]*", "").equals(request.path)
-                                && hostName(hosts).equals(hostName(request.namedHost()));
+        boolean isUnchanged = request.isValid
+                ? List.of(request.path, request.target()).contains(target) && hosts.equals(request.namedHost())
+                : target.replaceFirst("^http://[^/]*", "").equals(request.path)
+                        && hostName(hosts).equals(hostName(request.namedHost()));
         if (!body.equals(model(request)) || !isUnchanged) {
-            violations.add(
-                    "%s %s reached %s as %s %s".formatted(protocol, request, body, hosts, target));
+            violations.add("%s %s reached %s as %s %s".formatted(protocol, request, body, hosts, target));
         }
     }
 
     private Request generate() {
         String host = pick(HOSTS) + pick(PORTS);
-        String path =
-                Stream.generate(() -> pick(SEGMENTS)).limit(random.nextInt(1, 4)).collect(joining())
-                        + pick(QUERIES);
+        String path = Stream.generate(() -> pick(SEGMENTS))
+                        .limit(random.nextInt(1, 4))
+                        .collect(joining())
+                + pick(QUERIES);
         String forged = random.nextBoolean() ? host + pick(INJECTIONS) : pick(INJECTIONS) + host;
         return switch (random.nextInt(12)) {
             case 0, 1, 2 -> new Request("", List.of(host), path, true);
@@ -224,24 +210,10 @@ final class RoutingModelTest extends ControllerFixture {
             case 6, 7 -> new Request("", List.of(forged), path, false);
             // With the unforged Host header, a slash would only start the path of a valid URL.
             case 8 ->
-                    new Request(
-                            forged,
-                            List.of(forged.contains("/") ? forged : pick(List.of(host, forged))),
-                            path,
-                            false);
+                new Request(forged, List.of(forged.contains("/") ? forged : pick(List.of(host, forged))), path, false);
             case 9 -> new Request("", List.of(host, pick(HOSTS)), path, false);
-            case 10 ->
-                    new Request(
-                            host,
-                            random.nextBoolean() ? List.of() : List.of(pick(HOSTS)),
-                            path,
-                            false);
-            default ->
-                    new Request(
-                            "",
-                            List.of(host),
-                            pick(words("metrics? ? * x: . " + host)) + path,
-                            false);
+            case 10 -> new Request(host, random.nextBoolean() ? List.of() : List.of(pick(HOSTS)), path, false);
+            default -> new Request("", List.of(host), pick(words("metrics? ? * x: . " + host)) + path, false);
         };
     }
 
@@ -250,15 +222,13 @@ final class RoutingModelTest extends ControllerFixture {
         String headers =
                 request.hosts.stream().map(host -> "Host: " + host + "\r\n").collect(joining());
         client.getOutputStream()
-                .write(
-                        ("GET " + request.target() + " HTTP/1.1\r\n" + headers + "\r\n")
-                                .getBytes(US_ASCII));
+                .write(("GET " + request.target() + " HTTP/1.1\r\n" + headers + "\r\n").getBytes(US_ASCII));
         return readResponse(client).replaceFirst("(?s).*?\r\n\r\n", "");
     }
 
     /**
-     * Returns the body of the response, or "" after a protocol error. The frames (RFC 9113, section
-     * 4.1) are written by hand, because HTTP clients do not send invalid requests.
+     * Returns the body of the response, or "" after a protocol error. The frames (RFC 9113, section 4.1) are written by
+     * hand, because HTTP clients do not send invalid requests.
      */
     private static String sendHttp2(Socket client, Request request) throws IOException {
         var headers = new ByteArrayOutputStream();

@@ -19,14 +19,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.haproxy.runtime.Slot;
 
 /**
- * Tests that an HAProxy server that is changed at run time behaves like a server that is declared
- * in the configuration file.
+ * Tests that an HAProxy server that is changed at run time behaves like a server that is declared in the configuration
+ * file.
  */
 @Tag("verify")
 final class ServerReuseTest extends ControllerFixture {
     private static String request(Socket client, String headers) throws IOException {
-        client.getOutputStream()
-                .write(("GET / HTTP/1.1\r\nHost: x\r\n" + headers + "\r\n").getBytes(US_ASCII));
+        client.getOutputStream().write(("GET / HTTP/1.1\r\nHost: x\r\n" + headers + "\r\n").getBytes(US_ASCII));
         var response = new StringBuilder();
         while (!response.toString().matches("(?s).*\r\n\r\n...")) {
             int next = client.getInputStream().read();
@@ -42,9 +41,7 @@ final class ServerReuseTest extends ControllerFixture {
                 var second = new BackendServer("two");
                 var third = new BackendServer("new")) {
             registry.put("web", "w", "", old.port());
-            start(
-                    web(
-                            "slots: 2\nbackend: [http-reuse never]\nfrontend: [timeout http-keep-alive 1m]"));
+            start(web("slots: 2\nbackend: [http-reuse never]\nfrontend: [timeout http-keep-alive 1m]"));
             awaitUp(old);
             long version = loadedVersion();
             try (var client = new Socket(InetAddress.getLoopbackAddress(), frontend)) {
@@ -72,9 +69,7 @@ final class ServerReuseTest extends ControllerFixture {
     void reassignedSlotSetsCookieThatKeepsItsClients() throws Exception {
         try (var one = new BackendServer("one");
                 var two = new BackendServer("two")) {
-            start(
-                    web(
-                            "backend: [cookie SRV insert indirect nocache dynamic, dynamic-cookie-key k]"));
+            start(web("backend: [cookie SRV insert indirect nocache dynamic, dynamic-cookie-key k]"));
             await().until(() -> loadedVersion() > 0);
             registry.put("web", "w1", "", one.port());
             awaitUp(one);
@@ -93,9 +88,7 @@ final class ServerReuseTest extends ControllerFixture {
         }
     }
 
-    /**
-     * With {@code fall 100}, only a server that has never passed goes down at its first failure.
-     */
+    /** With {@code fall 100}, only a server that has never passed goes down at its first failure. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void successorOfFailedInstanceServesUntilItsOwnCheckFails(boolean reloads) throws Exception {
@@ -106,11 +99,7 @@ final class ServerReuseTest extends ControllerFixture {
             next.stallChecks();
             registry.put("web", "w1", "", old.port());
             registry.put("web", "w2", "", bad.port());
-            start(
-                    web("slots: 2")
-                            .replace(
-                                    "/health",
-                                    "/health, timeout: 1h, fall: 100, fast_interval: 2s, rise: 1"));
+            start(web("slots: 2").replace("/health", "/health, timeout: 1h, fall: 100, fast_interval: 2s, rise: 1"));
             awaitServer(old.port(), Slot::isUp);
             await().until(() -> status().contains("unexpected status code"));
 
@@ -164,14 +153,11 @@ final class ServerReuseTest extends ControllerFixture {
         // Only the successor has an agent.
         var address = new InetSocketAddress("127.0.0.2", RealHaproxy.freePort());
         try (var old = new BackendServer("old");
-                var next =
-                        new BackendServer(
-                                "new", address, ServerSocketFactory.getDefault(), Duration.ZERO);
+                var next = new BackendServer("new", address, ServerSocketFactory.getDefault(), Duration.ZERO);
                 var agent = new AgentCheckServer("127.0.0.2", agentPort, "")) {
             registry.put("web", "w1", "", old.port());
-            start(
-                    web("server_options: agent-check agent-inter 200ms agent-port " + agentPort)
-                            .replace("/health", "/health, timeout: 1h"));
+            start(web("server_options: agent-check agent-inter 200ms agent-port " + agentPort)
+                    .replace("/health", "/health, timeout: 1h"));
             awaitUp(old);
             next.stallChecks();
             registry.put("web", "w2", "127.0.0.2", next.port());
@@ -184,15 +170,11 @@ final class ServerReuseTest extends ControllerFixture {
             awaitServing(next.port());
             assertThat(httpGet(frontend, "x", "/")).contains("503");
 
-            registry.putRaw(
-                    "web",
-                    "w2",
-                    """
+            registry.putRaw("web", "w2", """
                     {"Node":{"Node":"n1","Address":"127.0.0.2"},
                      "Service":{"ID":"w2","Service":"web","Port":%d},
                      "Checks":[{"CheckID":"_node_maintenance","Status":"critical"}]}
-                    """
-                            .formatted(next.port()));
+                    """.formatted(next.port()));
             awaitServer(next.port(), slot -> !slot.isAgentEnabled());
             next.release();
             registry.put("web", "w2", "127.0.0.2", next.port());
@@ -270,20 +252,15 @@ final class ServerReuseTest extends ControllerFixture {
 
     /** Registers an instance with a warning, because only that state can have weight 0. */
     private void putWeighted(String id, BackendServer instance, int weight) {
-        registry.putRaw(
-                "web",
-                id,
-                """
+        registry.putRaw("web", id, """
                 {"Node":{"Node":"n1","Address":"127.0.0.1"},
                  "Service":{"ID":"%s","Service":"web","Port":%d,"Weights":{"Passing":1,"Warning":%d}},
                  "Checks":[{"CheckID":"c","Status":"warning"}]}
-                """
-                        .formatted(id, instance.port(), weight));
+                """.formatted(id, instance.port(), weight));
     }
 
     private void awaitUp(BackendServer only) {
-        await().until(() ->
-                serving("web").equals(Set.of(only.port()))
-                        && httpGet(frontend, "x", "/").startsWith("HTTP/1.1 200"));
+        await().until(() -> serving("web").equals(Set.of(only.port()))
+                && httpGet(frontend, "x", "/").startsWith("HTTP/1.1 200"));
     }
 }

@@ -16,7 +16,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests that {@code server_tls} does not depend on the automatic SNI of HAProxy 3.3 and later. */
 @Tag("verify")
 final class ServerTlsTest extends ControllerFixture {
-    @TempDir private static Path certificates;
+    @TempDir
+    private static Path certificates;
 
     @BeforeAll
     static void createCertificate() throws Exception {
@@ -34,7 +35,8 @@ final class ServerTlsTest extends ControllerFixture {
         var tls = TestCertificate.context(certificates.resolve("both.pem"));
         try (var one = new BackendServer("one", tls.getServerSocketFactory(), Duration.ZERO)) {
             registry.put("web", "w", "127.0.0.1", one.port());
-            String resolved = settings.replace("CA", certificates.resolve("ca.pem").toString());
+            String resolved =
+                    settings.replace("CA", certificates.resolve("ca.pem").toString());
             start("web: {bind: '127.0.0.1:%d', %s}".formatted(frontend, resolved));
 
             await().until(() -> one.checks() > 0);
@@ -47,8 +49,7 @@ final class ServerTlsTest extends ControllerFixture {
     @CsvSource({"'', ''", "no-sni-auto, ''", "'', no-sni-auto"})
     void doesNotChangeSniOfServersInTemplate(String before, String after) throws Exception {
         int echo = RealHaproxy.freePort();
-        String servers =
-                """
+        String servers = """
                 .if version_atleast(3.3)
                   default-server %s
                 .endif
@@ -58,11 +59,8 @@ final class ServerTlsTest extends ControllerFixture {
                 .endif
                   use-server own unless { path /instance }
                   server own 127.0.0.1:%d id 9000 weight 0 ssl verify none
-                """
-                        .formatted(before, after, echo);
-        Files.writeString(
-                directory.resolve("template"),
-                """
+                """.formatted(before, after, echo);
+        Files.writeString(directory.resolve("template"), """
                 defaults
                   mode http
                   @defaults
@@ -77,13 +75,8 @@ final class ServerTlsTest extends ControllerFixture {
                 %s
                 backend plain
                 %s
-                """
-                        .formatted(
-                                echo,
-                                certificates.resolve("both.pem"),
-                                frontend,
-                                servers,
-                                servers.replace("@servers web", "")));
+                """.formatted(
+                echo, certificates.resolve("both.pem"), frontend, servers, servers.replace("@servers web", "")));
         registry.put("web", "w", "127.0.0.1", echo);
         start(configWith("template: template", "web: {server_tls: {verify: none}}"));
 
@@ -92,8 +85,6 @@ final class ServerTlsTest extends ControllerFixture {
     }
 
     private String responseWithSni(String path) {
-        return await().until(
-                        () -> httpGet(frontend, "shop.example.org", path),
-                        text -> text.contains("sni="));
+        return await().until(() -> httpGet(frontend, "shop.example.org", path), text -> text.contains("sni="));
     }
 }

@@ -20,16 +20,12 @@ import registry.haproxy.render.ConfigFile;
 
 @Tag("verify")
 class SocketPathsTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @ParameterizedTest
-    @CsvSource({
-        "socket: s, http, 74",
-        "socket: s, tcp, 95",
-        "'socket: s, global: chroot /tmp', http, 95"
-    })
-    void hasSameLengthLimitAsHaproxy(String haproxy, String mode, int maxDirectoryLength)
-            throws IOException {
+    @CsvSource({"socket: s, http, 74", "socket: s, tcp, 95", "'socket: s, global: chroot /tmp', http, 95"})
+    void hasSameLengthLimitAsHaproxy(String haproxy, String mode, int maxDirectoryLength) throws IOException {
         ControllerConfig longest = config(nameForLength(maxDirectoryLength), haproxy, mode);
         assertThat(ConfigFile.validationError(longest)).isNull();
         open(longest, false);
@@ -49,7 +45,8 @@ class SocketPathsTest {
     void checkRejectsPathThatHaproxyWouldTruncate() throws IOException {
         config("C#", "socket: s", "tcp");
 
-        assertThat(HaproxyMain.execute("check", "-config", directory + "/C#/in.yaml")).isEqualTo(2);
+        assertThat(HaproxyMain.execute("check", "-config", directory + "/C#/in.yaml"))
+                .isEqualTo(2);
     }
 
     @Test
@@ -81,15 +78,12 @@ class SocketPathsTest {
 
     private ControllerConfig config(String name, String haproxy, String mode) throws IOException {
         Path file = Files.createDirectories(directory.resolve(name)).resolve("in.yaml");
-        Files.writeString(
-                file,
-                """
+        Files.writeString(file, """
                 data_dir: data
                 haproxy: {config: haproxy.cfg, binary: "%s", %s}
                 services:
                   web: {bind: "127.0.0.1:9000", mode: %s}
-                """
-                        .formatted(RealHaproxy.binary(), haproxy, mode));
+                """.formatted(RealHaproxy.binary(), haproxy, mode));
         return ConfigReader.read(file);
     }
 
@@ -97,8 +91,7 @@ class SocketPathsTest {
         new HaproxyController(config, supervise, Redirect.DISCARD).close();
     }
 
-    private static void assertRejected(
-            ControllerConfig config, boolean supervise, String setting, String detail) {
+    private static void assertRejected(ControllerConfig config, boolean supervise, String setting, String detail) {
         assertThatThrownBy(() -> open(config, supervise))
                 .isInstanceOf(InvalidConfigException.class)
                 .hasMessageContainingAll("in.yaml: " + setting + ": ", detail);

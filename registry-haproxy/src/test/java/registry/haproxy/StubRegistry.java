@@ -19,8 +19,8 @@ import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 
 /**
- * A fake agent that supports blocking queries on {@code /v1/health/service} and {@code
- * /v1/catalog/services}. It uses the same port after a restart.
+ * A fake agent that supports blocking queries on {@code /v1/health/service} and {@code /v1/catalog/services}. It uses
+ * the same port after a restart.
  */
 public final class StubRegistry implements AutoCloseable {
     private final Map<String, Map<String, String>> services = new HashMap<>();
@@ -35,8 +35,7 @@ public final class StubRegistry implements AutoCloseable {
     }
 
     synchronized void start() throws IOException {
-        server =
-                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 0);
+        server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 0);
         port = server.getAddress().getPort();
         server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
         server.createContext("/v1/", this::handle);
@@ -64,20 +63,13 @@ public final class StubRegistry implements AutoCloseable {
         return requests;
     }
 
-    /**
-     * Registers a passing instance. The ID and address are not validated, so a test can pass
-     * malicious values.
-     */
+    /** Registers a passing instance. The ID and address are not validated, so a test can pass malicious values. */
     synchronized void put(String service, String id, String address, long port) {
-        putRaw(
-                service,
-                id,
-                """
+        putRaw(service, id, """
                 {"Node":{"Node":"n1","Address":"127.0.0.1"},
                  "Service":{"ID":%s,"Service":"%s","Address":%s,"Port":%d,"Weights":{"Passing":1,"Warning":1}},
                  "Checks":[{"CheckID":"serfHealth","Status":"passing"}]}
-                """
-                        .formatted(json(id), service, json(address), port));
+                """.formatted(json(id), service, json(address), port));
     }
 
     /**
@@ -86,29 +78,20 @@ public final class StubRegistry implements AutoCloseable {
      * @param fields additional JSON fields of the service, such as {@code "Tags":["canary"]}
      */
     synchronized void putWith(String service, String id, int port, String fields) {
-        putRaw(
-                service,
-                id,
-                """
+        putRaw(service, id, """
                 {"Node":{"Node":"n1","Address":"127.0.0.1"},
                  "Service":{"ID":"%s","Service":"%s","Port":%d,%s},
                  "Checks":[{"CheckID":"serfHealth","Status":"passing"}]}
-                """
-                        .formatted(id, service, port, fields));
+                """.formatted(id, service, port, fields));
     }
 
     /** Registers an instance on the loopback address with one check in the given status. */
-    synchronized void putWithCheck(
-            String service, String id, int port, String check, String status) {
-        putRaw(
-                service,
-                id,
-                """
+    synchronized void putWithCheck(String service, String id, int port, String check, String status) {
+        putRaw(service, id, """
                 {"Node":{"Node":"n1","Address":"127.0.0.1"},
                  "Service":{"ID":"%s","Service":"%s","Port":%d},
                  "Checks":[{"CheckID":"%s","Status":"%s"}]}
-                """
-                        .formatted(id, service, port, check, status));
+                """.formatted(id, service, port, check, status));
     }
 
     /** Adds the service to the catalog's service list with the given tag. */
@@ -133,8 +116,7 @@ public final class StubRegistry implements AutoCloseable {
     }
 
     /**
-     * Resets the index that is reported in {@code X-Consul-Index} to a low value, as if the cluster
-     * had been rebuilt.
+     * Resets the index that is reported in {@code X-Consul-Index} to a low value, as if the cluster had been rebuilt.
      */
     synchronized void resetIndex() {
         index = 2;
@@ -158,8 +140,7 @@ public final class StubRegistry implements AutoCloseable {
     private byte[] health(String service, List<String> requiredTags) {
         return services.getOrDefault(service, Map.of()).values().stream()
                 .filter(entry ->
-                        !entry.contains("\"Tags\"")
-                                || requiredTags.stream().allMatch(tag -> entry.contains(json(tag))))
+                        !entry.contains("\"Tags\"") || requiredTags.stream().allMatch(tag -> entry.contains(json(tag))))
                 .collect(Collectors.joining(",", "[", "]"))
                 .getBytes(StandardCharsets.UTF_8);
     }
@@ -194,14 +175,10 @@ public final class StubRegistry implements AutoCloseable {
         synchronized (this) {
             requests++;
             long minIndex = Long.parseLong(query.getOrDefault("index", "0"));
-            long deadline =
-                    System.nanoTime()
-                            + GoDuration.parse(query.getOrDefault("wait", "5m")).toNanos();
+            long deadline = System.nanoTime()
+                    + GoDuration.parse(query.getOrDefault("wait", "5m")).toNanos();
             HttpServer initialServer = server;
-            while (minIndex > 0
-                    && index <= minIndex
-                    && server == initialServer
-                    && System.nanoTime() < deadline) {
+            while (minIndex > 0 && index <= minIndex && server == initialServer && System.nanoTime() < deadline) {
                 try {
                     wait(Math.max(1, Math.min(1000, (deadline - System.nanoTime()) / 1_000_000)));
                 } catch (InterruptedException e) {
@@ -213,10 +190,7 @@ public final class StubRegistry implements AutoCloseable {
                 return;
             }
             responseIndex = index;
-            body =
-                    path.equals("/v1/catalog/services")
-                            ? Json.write(tags)
-                            : health(service, requiredTags);
+            body = path.equals("/v1/catalog/services") ? Json.write(tags) : health(service, requiredTags);
         }
         exchange.getResponseHeaders().set("X-Consul-Index", Long.toString(responseIndex));
         exchange.sendResponseHeaders(200, body.length);

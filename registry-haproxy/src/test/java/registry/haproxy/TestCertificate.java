@@ -29,19 +29,17 @@ public final class TestCertificate {
 
     static void write(Path bundleFile, Path certificateFile, int validityDays) throws Exception {
         Path store = bundleFile.resolveSibling("store.p12");
-        String command =
-                System.getProperty("java.home")
-                        + "/bin/keytool -J-XX:TieredStopAtLevel=1"
-                        + " -genkeypair -alias a -keyalg EC -storetype PKCS12 -storepass secret"
-                        + " -dname CN=localhost -ext san=dns:localhost -validity "
-                        + validityDays
-                        + " -keystore "
-                        + store;
-        Process keytool =
-                new ProcessBuilder(command.split(" "))
-                        .redirectErrorStream(true)
-                        .redirectOutput(Redirect.DISCARD)
-                        .start();
+        String command = System.getProperty("java.home")
+                + "/bin/keytool -J-XX:TieredStopAtLevel=1"
+                + " -genkeypair -alias a -keyalg EC -storetype PKCS12 -storepass secret"
+                + " -dname CN=localhost -ext san=dns:localhost -validity "
+                + validityDays
+                + " -keystore "
+                + store;
+        Process keytool = new ProcessBuilder(command.split(" "))
+                .redirectErrorStream(true)
+                .redirectOutput(Redirect.DISCARD)
+                .start();
         assertThat(keytool.waitFor()).isZero();
         char[] password = "secret".toCharArray();
         KeyStore keys = KeyStore.getInstance("PKCS12");

@@ -9,10 +9,7 @@ import java.net.Socket;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/**
- * Tests that HAProxy divides the requests among the instances of a service in the configured
- * proportions.
- */
+/** Tests that HAProxy divides the requests among the instances of a service in the configured proportions. */
 @Tag("verify")
 final class TrafficSplitTest extends ControllerFixture {
     private static final int SAMPLE_SIZE = 200;
@@ -75,8 +72,7 @@ final class TrafficSplitTest extends ControllerFixture {
 
     @Test
     void stickyClientLeavesSubsetWithZeroPercent() throws Exception {
-        String cookies =
-                "  backend: [cookie SRV insert indirect nocache dynamic, dynamic-cookie-key k]";
+        String cookies = "  backend: [cookie SRV insert indirect nocache dynamic, dynamic-cookie-key k]";
         try (var stable = new BackendServer("stable");
                 var canary = new BackendServer("canary")) {
             registry.put("web", "s", "", stable.port());
@@ -84,9 +80,7 @@ final class TrafficSplitTest extends ControllerFixture {
             start(split(100) + cookies);
             awaitUp(canary.port());
             try (Socket client = connect()) {
-                String cookie =
-                        request(client, "/", "")
-                                .replaceFirst("(?s).*(SRV=\\w+).*", "Cookie: $1\r\n");
+                String cookie = request(client, "/", "").replaceFirst("(?s).*(SRV=\\w+).*", "Cookie: $1\r\n");
                 controller.updateConfig(config(split(1) + cookies));
                 awaitUp(stable.port(), canary.port());
                 assertThat(request(client, "/", cookie)).endsWith("canary");

@@ -10,16 +10,16 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Appends each access that lacks metadata to the file in the system property {@code
- * registry.missingMetadata}, which {@code make native-test} sets.
+ * Appends each access that lacks metadata to the file in the system property {@code registry.missingMetadata}, which
+ * {@code make native-test} sets.
  *
- * <p>With or without that property, a lookup then fails as if the class, member or resource did not
- * exist. There is no such fallback for using a member that a lookup has found: registering a type
- * makes its members visible, but GraalVM throws an {@link Error} when code reads or calls one that
- * is not registered itself. Unregistered proxies, array types and C calls also throw an error.
+ * <p>With or without that property, a lookup then fails as if the class, member or resource did not exist. There is no
+ * such fallback for using a member that a lookup has found: registering a type makes its members visible, but GraalVM
+ * throws an {@link Error} when code reads or calls one that is not registered itself. Unregistered proxies, array types
+ * and C calls also throw an error.
  *
- * <p>GraalVM's own reporting modes do not suit an executable that is both tested and shipped. They
- * either turn a library's probe for an optional class into an error, or write to standard output.
+ * <p>GraalVM's own reporting modes do not suit an executable that is both tested and shipped. They either turn a
+ * library's probe for an optional class into an error, or write to standard output.
  */
 @TargetClass(className = "com.oracle.svm.core.MissingRegistrationUtils")
 final class MissingMetadata {

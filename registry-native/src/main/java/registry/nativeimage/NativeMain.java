@@ -14,14 +14,13 @@ import registry.common.os.SignalHandler;
 import registry.haproxy.HaproxyMain;
 
 /**
- * The entry point of the native executable. It accepts the command line that the launchers build
- * for {@code java}, so that both builds can share them:
+ * The entry point of the native executable. It accepts the command line that the launchers build for {@code java}, so
+ * that both builds can share them:
  *
  * <pre>[OPTION...] -cp JAR MAIN_CLASS [ARGUMENT...]</pre>
  *
- * <p>It applies system properties and a few options for the heap, and ignores the JVM's other
- * options and the jar. The runtime's own parser is off, because it would also consume the options
- * in {@code lock KEY java -Xmx1g}.
+ * <p>It applies system properties and a few options for the heap, and ignores the JVM's other options and the jar. The
+ * runtime's own parser is off, because it would also consume the options in {@code lock KEY java -Xmx1g}.
  */
 public final class NativeMain {
     private static final String KEYTOOL = "sun.security.tools.keytool.Main";
@@ -37,9 +36,8 @@ public final class NativeMain {
             try {
                 apply(option);
             } catch (IllegalArgumentException e) {
-                fail(
-                        "invalid option \"%s\" from REGISTRY_HEAP or REGISTRY_JAVA_OPTS: %s"
-                                .formatted(option, e.getMessage()));
+                fail("invalid option \"%s\" from REGISTRY_HEAP or REGISTRY_JAVA_OPTS: %s"
+                        .formatted(option, e.getMessage()));
             }
         }
         // The directory in which `registry tls` looks for bin/keytool.
@@ -59,25 +57,21 @@ public final class NativeMain {
             }
             // The JDK does not export this class, so javac would reject a direct call.
             case KEYTOOL ->
-                    Class.forName(KEYTOOL)
-                            .getMethod("main", String[].class)
-                            .invoke(null, (Object) args);
+                Class.forName(KEYTOOL).getMethod("main", String[].class).invoke(null, (Object) args);
             default -> fail("unknown main class " + mainClass);
         }
     }
 
     private static void apply(String option) {
-        String[] parts =
-                (option.startsWith("-Xmx") ? "-Xmx=" + option.substring(4) : option).split("=", 2);
+        String[] parts = (option.startsWith("-Xmx") ? "-Xmx=" + option.substring(4) : option).split("=", 2);
         String name = parts[0];
         String value = parts.length == 2 ? parts[1] : "";
         switch (name) {
             case "-Xmx" -> setSize("MaxHeapSize", value);
             case "-XX:MaxNewSize" -> setSize("MaxNewSize", value);
             case "-XX:MaxRAMPercentage" ->
-                    RuntimeOptions.set("MaximumHeapSizePercent", (int) Double.parseDouble(value));
-            case "-XX:+ExitOnOutOfMemoryError" ->
-                    RuntimeOptions.set("ExitOnOutOfMemoryError", true);
+                RuntimeOptions.set("MaximumHeapSizePercent", (int) Double.parseDouble(value));
+            case "-XX:+ExitOnOutOfMemoryError" -> RuntimeOptions.set("ExitOnOutOfMemoryError", true);
             case "-Xlog:gc" -> RuntimeOptions.set("PrintGC", true);
             default -> {
                 if (name.startsWith("-D")) {

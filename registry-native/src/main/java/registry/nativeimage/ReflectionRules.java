@@ -17,16 +17,14 @@ import org.graalvm.nativeimage.hosted.RuntimeReflection;
 import registry.agent.check.Check;
 
 /**
- * Registers classes for reflection while {@code native-image} runs. These rules cover the classes
- * for which a traced list would depend on the data that the tests happen to send.
+ * Registers classes for reflection while {@code native-image} runs. These rules cover the classes for which a traced
+ * list would depend on the data that the tests happen to send.
  */
 public final class ReflectionRules implements Feature {
     private static final String JACKSON = "com.fasterxml.jackson.";
-    private static final String PLUGIN_LOADERS =
-            "(com\\.fasterxml|com\\.alipay|org\\.jgroups|ch\\.qos)\\..*";
+    private static final String PLUGIN_LOADERS = "(com\\.fasterxml|com\\.alipay|org\\.jgroups|ch\\.qos)\\..*";
     private static final String COLLECTIONS = "(java\\.util|org\\.pcollections|registry)\\..*";
-    private static final String RAFT_MESSAGES =
-            "com\\.alipay\\.sofa\\.jraft\\..*(Requests|Outter)\\$.*";
+    private static final String RAFT_MESSAGES = "com\\.alipay\\.sofa\\.jraft\\..*(Requests|Outter)\\$.*";
 
     private final Set<Class<?>> inspectable = ConcurrentHashMap.newKeySet();
 
@@ -136,13 +134,11 @@ public final class ReflectionRules implements Feature {
 
     /** Returns whether the type extends or implements a type of a library that loads plugins. */
     private static boolean isPlugin(Class<?> type) {
-        return type.getName().matches(PLUGIN_LOADERS)
-                || supertypes(type).anyMatch(ReflectionRules::isPlugin);
+        return type.getName().matches(PLUGIN_LOADERS) || supertypes(type).anyMatch(ReflectionRules::isPlugin);
     }
 
     private static Stream<Class<?>> supertypes(Class<?> type) {
-        return Stream.concat(
-                Stream.ofNullable(type.getSuperclass()), Stream.of(type.getInterfaces()));
+        return Stream.concat(Stream.ofNullable(type.getSuperclass()), Stream.of(type.getInterfaces()));
     }
 
     private static boolean hasJacksonAnnotation(AnnotatedElement... elements) {

@@ -19,8 +19,8 @@ import registry.common.util.ByteArrays;
  * @param contentType the media type, or null if the response has no body
  * @param body the body, which may be shared between responses and must not be modified
  * @param headers the headers specific to this response, in addition to the standard ones
- * @param content a streaming body that replaces {@code body} in a large response, or null. It must
- *     be written only once, on a thread that is allowed to block.
+ * @param content a streaming body that replaces {@code body} in a large response, or null. It must be written only
+ *     once, on a thread that is allowed to block.
  * @param queryMeta the query metadata reported by the server
  */
 public record ApiResponse(
@@ -36,8 +36,8 @@ public record ApiResponse(
      * @param filtered whether ACLs may have hidden part of the result
      * @param index the value of {@code X-Consul-Index}: at least 1 for a query, and 0 for a write
      * @param leader whether the server knows a leader
-     * @param lastContactMillis the time since the server was last known to be up to date with the
-     *     leader; 0 on the leader
+     * @param lastContactMillis the time since the server was last known to be up to date with the leader; 0 on the
+     *     leader
      */
     public record QueryMeta(boolean filtered, long index, boolean leader, long lastContactMillis) {
         static final QueryMeta NONE = new QueryMeta(false, 0, true, 0);
@@ -54,8 +54,8 @@ public record ApiResponse(
     }
 
     /**
-     * Encodes JSON in the format that the client has requested, either compact or indented. The
-     * request classes implement this interface.
+     * Encodes JSON in the format that the client has requested, either compact or indented. The request classes
+     * implement this interface.
      */
     @FunctionalInterface
     public interface JsonFormat {
@@ -63,8 +63,8 @@ public record ApiResponse(
     }
 
     /**
-     * Returns a 200 response with {@code value} as JSON. The JSON is indented if the request has
-     * {@code ?pretty} or was received by an agent in development mode.
+     * Returns a 200 response with {@code value} as JSON. The JSON is indented if the request has {@code ?pretty} or was
+     * received by an agent in development mode.
      */
     public static ApiResponse json(JsonFormat request, @Nullable Object value) {
         return json(request.json(value));
@@ -73,12 +73,7 @@ public record ApiResponse(
     /** Returns a plain text response. */
     public static ApiResponse text(int status, String message) {
         return new ApiResponse(
-                status,
-                TEXT,
-                message.getBytes(StandardCharsets.UTF_8),
-                List.of(NOSNIFF),
-                null,
-                QueryMeta.NONE);
+                status, TEXT, message.getBytes(StandardCharsets.UTF_8), List.of(NOSNIFF), null, QueryMeta.NONE);
     }
 
     public static ApiResponse empty(int status) {
@@ -88,14 +83,12 @@ public record ApiResponse(
     public static ApiResponse of(ApiException error) {
         int status = error.kind().httpStatus();
         ApiResponse response = error.text().isEmpty() ? empty(status) : text(status, error.text());
-        return error.kind() == ApiException.Kind.OVERLOADED
-                ? response.with("Retry-After", "1")
-                : response;
+        return error.kind() == ApiException.Kind.OVERLOADED ? response.with("Retry-After", "1") : response;
     }
 
     /**
-     * Returns whether a header such as {@code Accept} lists the given value. A value with {@code
-     * q=0} counts as not listed.
+     * Returns whether a header such as {@code Accept} lists the given value. A value with {@code q=0} counts as not
+     * listed.
      *
      * @param header the header's value, or null if it is absent
      * @param value the media type or encoding, in lowercase
@@ -145,14 +138,12 @@ public record ApiResponse(
     }
 
     public ApiResponse withIndex(long other) {
-        return with(
-                new QueryMeta(
-                        queryMeta.filtered, other, queryMeta.leader, queryMeta.lastContactMillis));
+        return with(new QueryMeta(queryMeta.filtered, other, queryMeta.leader, queryMeta.lastContactMillis));
     }
 
     /**
-     * Returns false if the status is 404, and true for every other status, including errors. For
-     * example, a KV read returns 404 if the key does not exist or no key has the requested prefix.
+     * Returns false if the status is 404, and true for every other status, including errors. For example, a KV read
+     * returns 404 if the key does not exist or no key has the requested prefix.
      */
     public boolean found() {
         return status != 404;
@@ -167,8 +158,8 @@ public record ApiResponse(
     }
 
     /**
-     * Returns a copy whose streaming body has been read into memory. Returns this response if it
-     * has no streaming body or the body exceeds {@code maxBytes}.
+     * Returns a copy whose streaming body has been read into memory. Returns this response if it has no streaming body
+     * or the body exceeds {@code maxBytes}.
      */
     public ApiResponse buffered(int maxBytes) {
         if (content == null) {
@@ -176,8 +167,7 @@ public record ApiResponse(
         }
         var buffer = new ByteArrayOutputStream();
         try {
-            content.writeTo(
-                    new ThresholdingOutputStream(maxBytes, _ -> throwBodyTooLarge(), _ -> buffer));
+            content.writeTo(new ThresholdingOutputStream(maxBytes, _ -> throwBodyTooLarge(), _ -> buffer));
         } catch (BodyTooLargeException e) {
             return this;
         } catch (IOException e) {

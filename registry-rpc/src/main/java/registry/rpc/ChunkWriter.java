@@ -13,16 +13,16 @@ import registry.api.ApiException;
 import registry.common.limit.ClientQuota;
 
 /**
- * A handoff between the thread that generates a streaming body and an RPC client that fetches it
- * one chunk at a time. The writer stays one chunk ahead of the client, which provides backpressure.
+ * A handoff between the thread that generates a streaming body and an RPC client that fetches it one chunk at a time.
+ * The writer stays one chunk ahead of the client, which provides backpressure.
  *
- * <p>The writer times out if the client fetches nothing for two minutes. The timeout is needed
- * because an unfinished body keeps an old version of the state in memory.
+ * <p>The writer times out if the client fetches nothing for two minutes. The timeout is needed because an unfinished
+ * body keeps an old version of the state in memory.
  */
 public final class ChunkWriter {
     /**
-     * A part of the body. If a chunk is empty and {@code last} is false, no data is ready yet and
-     * the client should fetch again.
+     * A part of the body. If a chunk is empty and {@code last} is false, no data is ready yet and the client should
+     * fetch again.
      */
     public record Chunk(byte[] bytes, boolean last) {}
 
@@ -40,8 +40,8 @@ public final class ChunkWriter {
     private volatile @Nullable Exception failure;
 
     /**
-     * Generates the body and passes it to {@link #read} in chunks. Blocks until the client has
-     * fetched the last chunk, an error occurs, or the wait for the client times out.
+     * Generates the body and passes it to {@link #read} in chunks. Blocks until the client has fetched the last chunk,
+     * an error occurs, or the wait for the client times out.
      *
      * @param quota limits the memory of the bodies that are being generated
      * @param client the key in that quota
@@ -117,8 +117,7 @@ public final class ChunkWriter {
     /**
      * Returns the next chunk, or an empty chunk if none is ready within five seconds.
      *
-     * @throws ApiException if the body could not be generated because of an API error, such as an
-     *     exhausted quota
+     * @throws ApiException if the body could not be generated because of an API error, such as an exhausted quota
      * @throws IOException if the body could not be generated for any other reason
      */
     public Chunk read() throws IOException, InterruptedException {

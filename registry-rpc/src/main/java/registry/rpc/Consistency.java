@@ -4,9 +4,7 @@ package registry.rpc;
 public enum Consistency {
     /** The leader serves the query, provided that it has recently heard from a quorum. */
     DEFAULT,
-    /**
-     * The leader first confirms its leadership with a quorum, which makes the query linearizable.
-     */
+    /** The leader first confirms its leadership with a quorum, which makes the query linearizable. */
     CONSISTENT,
     /** Any server may serve the query. The response reports the age of that server's state. */
     STALE

@@ -18,8 +18,8 @@ public sealed interface Credential {
     }
 
     /**
-     * The credential of the server in this process, which has all permissions. It cannot be sent
-     * over the network: a request that leaves the process uses the anonymous token instead.
+     * The credential of the server in this process, which has all permissions. It cannot be sent over the network: a
+     * request that leaves the process uses the anonymous token instead.
      */
     enum ServerAuthority implements Credential {
         INSTANCE;

@@ -5,8 +5,8 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 
 /**
- * The remote datacenters that a server can send requests to. The default methods behave as if there
- * were no remote datacenters.
+ * The remote datacenters that a server can send requests to. The default methods behave as if there were no remote
+ * datacenters.
  */
 public interface Datacenters {
     Datacenters NONE = new Datacenters() {};
@@ -20,10 +20,7 @@ public interface Datacenters {
         throw ApiException.noPathToDatacenter();
     }
 
-    /**
-     * Returns the error that explains why {@link #names} may be incomplete, or null if the list is
-     * complete.
-     */
+    /** Returns the error that explains why {@link #names} may be incomplete, or null if the list is complete. */
     default @Nullable ApiException discoveryError() {
         return null;
     }

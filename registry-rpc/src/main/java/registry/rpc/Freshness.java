@@ -13,15 +13,12 @@ public enum Freshness {
 
     private static final long MAX_CURRENT_AGE_MILLIS = 3_000;
 
-    /**
-     * The value of {@code lastContactMillis} for a server that has not caught up with a leader
-     * since it started.
-     */
+    /** The value of {@code lastContactMillis} for a server that has not caught up with a leader since it started. */
     public static final long NEVER = Long.MAX_VALUE;
 
     /**
-     * Returns the freshness of a server's state, given the time in milliseconds since the server
-     * was last known to be up to date with its leader.
+     * Returns the freshness of a server's state, given the time in milliseconds since the server was last known to be
+     * up to date with its leader.
      */
     public static Freshness of(long lastContactMillis) {
         if (lastContactMillis == NEVER) {

@@ -22,29 +22,27 @@ import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
 
 /**
- * An RPC client for one remote server. Each call is a single attempt; {@link RetryingServerClient}
- * handles retries. This class is thread-safe.
+ * An RPC client for one remote server. Each call is a single attempt; {@link RetryingServerClient} handles retries.
+ * This class is thread-safe.
  */
 public final class RemoteServer implements RpcTarget, AutoCloseable {
     /**
-     * The margin that is added to the server's maximum processing time to compute a request's
-     * timeout. Cancellations, and chunk fetches on a LAN, use this value as their entire timeout.
+     * The margin that is added to the server's maximum processing time to compute a request's timeout. Cancellations,
+     * and chunk fetches on a LAN, use this value as their entire timeout.
      */
     private static final long TIMEOUT_MARGIN_MILLIS = 10_000;
 
     private static final long WRITE_TIMEOUT_MILLIS = 30_000;
 
-    /**
-     * The maximum time that a write or a chunk fetch waits for room in the connection's send queue.
-     */
+    /** The maximum time that a write or a chunk fetch waits for room in the connection's send queue. */
     private static final long ENQUEUE_TIMEOUT_MILLIS = 1_000;
 
     private static final int STATUS_TIMEOUT_MILLIS = 1_000;
 
     /**
-     * The timeout of status requests and chunk fetches between datacenters. Their replies can be
-     * queued behind a large response, so it exceeds the timeout of a non-blocking read. The
-     * connection's read timeout detects a silent server much earlier.
+     * The timeout of status requests and chunk fetches between datacenters. Their replies can be queued behind a large
+     * response, so it exceeds the timeout of a non-blocking read. The connection's read timeout detects a silent server
+     * much earlier.
      */
     private static final long WAN_TIMEOUT_MILLIS = 45_000;
 
@@ -54,10 +52,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     private final PeerDialer dialer;
     private final boolean forwards;
 
-    /**
-     * The pending requests that are safe to retry on another server: reads, and writes with a
-     * request ID.
-     */
+    /** The pending requests that are safe to retry on another server: reads, and writes with a request ID. */
     private final Set<CompletableFuture<byte[]>> retriableRequests = ConcurrentHashMap.newKeySet();
 
     /**
@@ -65,8 +60,8 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
      *
      * @param address the server's RPC address, used in error messages
      * @param dialer maintains the connection; closed when this object is closed
-     * @param forwards whether requests are marked as forwarded to the leader, so that the receiver
-     *     does not forward them again
+     * @param forwards whether requests are marked as forwarded to the leader, so that the receiver does not forward
+     *     them again
      */
     public RemoteServer(String address, PeerDialer dialer, boolean forwards) {
         this.address = address;
@@ -82,9 +77,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
         return dialer.connection() != null;
     }
 
-    /**
-     * Reconnects without waiting for the backoff delay, if there is no connection. Does not block.
-     */
+    /** Reconnects without waiting for the backoff delay, if there is no connection. Does not block. */
     public void dialNow() {
         dialer.wake();
     }
@@ -108,23 +101,20 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     }
 
     /**
-     * Returns the retriable error for an unresponsive server. If this client forwards requests from
-     * one server to another, the error message includes the receiver's address. The receiver is
-     * usually the leader, but it can be a follower for a stale read. A failed connection to another
-     * datacenter must not look like a lost quorum there, because registry-haproxy treats the two
-     * differently.
+     * Returns the retriable error for an unresponsive server. If this client forwards requests from one server to
+     * another, the error message includes the receiver's address. The receiver is usually the leader, but it can be a
+     * follower for a stale read. A failed connection to another datacenter must not look like a lost quorum there,
+     * because registry-haproxy treats the two differently.
      */
     private ApiException unresponsiveError() {
         return forwards || dialer.isWan()
-                ? new ApiException(
-                        ApiException.Kind.NO_LEADER,
-                        "the server at " + address + " is not responding")
+                ? new ApiException(ApiException.Kind.NO_LEADER, "the server at " + address + " is not responding")
                 : ApiException.noLeader();
     }
 
     /**
-     * Aborts the pending retriable requests. Reads fail with {@code NO_LEADER}, and writes that
-     * have a request ID fail with {@code UNKNOWN}.
+     * Aborts the pending retriable requests. Reads fail with {@code NO_LEADER}, and writes that have a request ID fail
+     * with {@code UNKNOWN}.
      */
     public void abandon() {
         for (CompletableFuture<byte[]> response : retriableRequests) {
@@ -133,29 +123,20 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     }
 
     @Override
-    public ApiResponse send(ServerRequest request, RetryState retryState)
-            throws InterruptedException {
+    public ApiResponse send(ServerRequest request, RetryState retryState) throws InterruptedException {
         PeerConnection connection = requireConnection();
         long id = IDS.incrementAndGet();
         int leaderWaitMillis = retryState.serverLeaderWaitMillis(System.nanoTime());
-        byte[] body =
-                new RpcCodec.RpcRequest(
-                                forwards, leaderWaitMillis, id, retryState.requestId(), request)
-                        .bytes();
+        byte[] body = new RpcCodec.RpcRequest(forwards, leaderWaitMillis, id, retryState.requestId(), request).bytes();
         boolean isWrite = request.isWrite();
         long blockingMillis =
                 request.minIndex() == 0 ? 0 : Math.max(0, request.maxWait().toMillis());
-        long timeoutMillis =
-                (isWrite ? WRITE_TIMEOUT_MILLIS : blockingMillis + blockingMillis / 16)
-                        + leaderWaitMillis
-                        + ClientQuota.QUEUE_TIMEOUT.toMillis()
-                        + TIMEOUT_MARGIN_MILLIS;
+        long timeoutMillis = (isWrite ? WRITE_TIMEOUT_MILLIS : blockingMillis + blockingMillis / 16)
+                + leaderWaitMillis
+                + ClientQuota.QUEUE_TIMEOUT.toMillis()
+                + TIMEOUT_MARGIN_MILLIS;
         CompletableFuture<byte[]> response =
-                connection.call(
-                        RpcCodec.REQUEST,
-                        body,
-                        timeoutMillis,
-                        isWrite ? ENQUEUE_TIMEOUT_MILLIS : 0);
+                connection.call(RpcCodec.REQUEST, body, timeoutMillis, isWrite ? ENQUEUE_TIMEOUT_MILLIS : 0);
         if (!isWrite || retryState.requestId() != null) {
             retriableRequests.add(response);
         }
@@ -189,15 +170,9 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
             case PeerConnection.RequestRejectedException rejection -> rejectionError(rejection);
             case Throwable _ when isWrite -> unknownOutcome(cause);
             case TimeoutException timeout ->
-                    new ApiException(
-                            ApiException.Kind.TIMEOUT,
-                            "rpc error making call: " + timeout.getMessage(),
-                            timeout);
+                new ApiException(ApiException.Kind.TIMEOUT, "rpc error making call: " + timeout.getMessage(), timeout);
             case RpcCodec.MalformedFrameException _ ->
-                    new ApiException(
-                            ApiException.Kind.INTERNAL,
-                            "server " + address + " sent a malformed response",
-                            cause);
+                new ApiException(ApiException.Kind.INTERNAL, "server " + address + " sent a malformed response", cause);
             default -> unresponsiveError();
         };
     }
@@ -213,19 +188,14 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
     }
 
     /**
-     * Converts a rejection by the transport layer to an API error. A rejected request has normally
-     * not been processed. However, the transport also rejects a request after processing it if the
-     * response is too large.
+     * Converts a rejection by the transport layer to an API error. A rejected request has normally not been processed.
+     * However, the transport also rejects a request after processing it if the response is too large.
      */
     private ApiException rejectionError(PeerConnection.RequestRejectedException rejection) {
         return rejection.isOverloaded()
-                ? new ApiException(
-                        ApiException.Kind.OVERLOADED,
-                        "server " + address + " is busy, try again later")
+                ? new ApiException(ApiException.Kind.OVERLOADED, "server " + address + " is busy, try again later")
                 : new ApiException(
-                        ApiException.Kind.INTERNAL,
-                        "rpc error making call: " + rejection.getMessage(),
-                        rejection);
+                        ApiException.Kind.INTERNAL, "rpc error making call: " + rejection.getMessage(), rejection);
     }
 
     /** Cancels a read on the server, or discards the rest of its response. */
@@ -235,24 +205,15 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
         }
     }
 
-    /**
-     * Fetches a streaming response, requesting each chunk after the previous one has been written
-     * to {@code out}.
-     */
+    /** Fetches a streaming response, requesting each chunk after the previous one has been written to {@code out}. */
     private void fetch(PeerConnection connection, long id, OutputStream out) throws IOException {
         long timeoutMillis = dialer.isWan() ? WAN_TIMEOUT_MILLIS : TIMEOUT_MARGIN_MILLIS;
         boolean complete = false;
         try {
             while (!complete) {
-                ChunkWriter.Chunk chunk =
-                        RpcCodec.chunk(
-                                connection
-                                        .call(
-                                                RpcCodec.FETCH_CHUNK,
-                                                ByteArrays.of(id),
-                                                timeoutMillis,
-                                                ENQUEUE_TIMEOUT_MILLIS)
-                                        .get());
+                ChunkWriter.Chunk chunk = RpcCodec.chunk(connection
+                        .call(RpcCodec.FETCH_CHUNK, ByteArrays.of(id), timeoutMillis, ENQUEUE_TIMEOUT_MILLIS)
+                        .get());
                 out.write(chunk.bytes());
                 complete = chunk.last();
             }
@@ -273,10 +234,9 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
      * Requests the server's status without blocking. Does nothing if there is no connection.
      *
      * @param onStatus receives the status and the round-trip time in nanoseconds
-     * @param onTimeout called if the server does not respond within one second (45 seconds in
-     *     another datacenter), plus a millisecond for each pending request. The caller then moves
-     *     these requests to another server. With a fixed timeout, moving thousands would delay that
-     *     server's status too, and they would never come to rest.
+     * @param onTimeout called if the server does not respond within one second (45 seconds in another datacenter), plus
+     *     a millisecond for each pending request. The caller then moves these requests to another server. With a fixed
+     *     timeout, moving thousands would delay that server's status too, and they would never come to rest.
      */
     public void requestStatus(BiConsumer<Status, Long> onStatus, Runnable onTimeout) {
         PeerConnection connection = dialer.connection();
@@ -285,27 +245,21 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
         }
         long timeoutMillis = dialer.isWan() ? WAN_TIMEOUT_MILLIS : STATUS_TIMEOUT_MILLIS;
         long startNanos = System.nanoTime();
-        var _ =
-                connection
-                        .call(
-                                RpcCodec.STATUS,
-                                ByteArrays.NONE,
-                                timeoutMillis + retriableRequests.size(),
-                                0)
-                        .whenComplete((bytes, error) -> {
-                            if (error instanceof TimeoutException) {
-                                onTimeout.run();
-                            } else if (error == null) {
-                                try {
-                                    onStatus.accept(
-                                            RpcCodec.status(bytes), System.nanoTime() - startNanos);
-                                } catch (RpcCodec.MalformedFrameException | ApiException e) {
-                                    // Ignore the error. If it persists, the next request to this
-                                    // server
-                                    // reports it.
-                                }
-                            }
-                        });
+        var _ = connection
+                .call(RpcCodec.STATUS, ByteArrays.NONE, timeoutMillis + retriableRequests.size(), 0)
+                .whenComplete((bytes, error) -> {
+                    if (error instanceof TimeoutException) {
+                        onTimeout.run();
+                    } else if (error == null) {
+                        try {
+                            onStatus.accept(RpcCodec.status(bytes), System.nanoTime() - startNanos);
+                        } catch (RpcCodec.MalformedFrameException | ApiException e) {
+                            // Ignore the error. If it persists, the next request to this
+                            // server
+                            // reports it.
+                        }
+                    }
+                });
     }
 
     /**
@@ -314,8 +268,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
      * @param leader the leader's RPC address, or an empty string if there is no leader
      * @param peers the RPC addresses of the voters
      * @param freshness the freshness of the responding server's state
-     * @param datacenters the remote datacenters that are reachable through this server, nearest
-     *     first
+     * @param datacenters the remote datacenters that are reachable through this server, nearest first
      * @param self the responding server, for use by servers in other datacenters; may be null
      */
     public record Status(
@@ -323,8 +276,9 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
             List<String> peers,
             Freshness freshness,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> datacenters,
-            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Member self) {
-        public static final Status NONE =
-                new Status("", List.of(), Freshness.LAGGING, List.of(), null);
+
+            @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable
+            Member self) {
+        public static final Status NONE = new Status("", List.of(), Freshness.LAGGING, List.of(), null);
     }
 }

@@ -5,14 +5,14 @@ package registry.rpc;
  *
  * @param client a random ID that the sending process generates at startup
  * @param number the sequence number of the write within that client, starting at 1
- * @param oldest the lowest sequence number that is still pending on the client. The state machine
- *     rejects writes with lower numbers and may discard their stored results.
+ * @param oldest the lowest sequence number that is still pending on the client. The state machine rejects writes with
+ *     lower numbers and may discard their stored results.
  * @param isRetry whether an earlier attempt has an unknown outcome and may still reach the log
  */
 public record RequestId(String client, long number, long oldest, boolean isRetry) {
     /**
-     * The size of the deduplication window. The sequence numbers of a client's pending writes
-     * differ by less than this value.
+     * The size of the deduplication window. The sequence numbers of a client's pending writes differ by less than this
+     * value.
      */
     public static final int WINDOW = 1024;
 
@@ -22,8 +22,8 @@ public record RequestId(String client, long number, long oldest, boolean isRetry
     }
 
     /**
-     * Returns a copy that is marked as a retry. The client sends this copy if the outcome of an
-     * earlier attempt is unknown.
+     * Returns a copy that is marked as a retry. The client sends this copy if the outcome of an earlier attempt is
+     * unknown.
      */
     public RequestId asRetry() {
         return new RequestId(client, number, oldest, true);

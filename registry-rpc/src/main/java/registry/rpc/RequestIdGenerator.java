@@ -5,9 +5,7 @@ import java.util.TreeSet;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A generator of request IDs that tracks which writes are still pending. This class is thread-safe.
- */
+/** A generator of request IDs that tracks which writes are still pending. This class is thread-safe. */
 final class RequestIdGenerator {
     private final String client = UUID.randomUUID().toString();
 
@@ -18,9 +16,9 @@ final class RequestIdGenerator {
     private long lastNumber;
 
     /**
-     * Returns the ID for a new write, which the caller must pass to {@link #end}. Returns null if
-     * the new sequence number would be at least {@link RequestId#WINDOW} ahead of the oldest
-     * pending one. A write without an ID is not retried after an unknown outcome.
+     * Returns the ID for a new write, which the caller must pass to {@link #end}. Returns null if the new sequence
+     * number would be at least {@link RequestId#WINDOW} ahead of the oldest pending one. A write without an ID is not
+     * retried after an unknown outcome.
      */
     synchronized @Nullable RequestId begin() {
         long oldest = pendingNumbers.isEmpty() ? lastNumber + 1 : pendingNumbers.first();

@@ -23,9 +23,7 @@ public final class RpcCodec {
     public static final byte CANCEL = 3;
     public static final byte STATUS = 4;
 
-    /**
-     * The maximum size of an encoded request. Larger requests are rejected without being buffered.
-     */
+    /** The maximum size of an encoded request. Larger requests are rejected without being buffered. */
     public static final int MAX_REQUEST_BYTES = 4 << 20;
 
     /** The upper limit for the wait time of a blocking query. */
@@ -59,11 +57,9 @@ public final class RpcCodec {
     /**
      * One attempt of a request, as sent over the network.
      *
-     * @param forwarded whether a server has forwarded the request, in which case it must not be
-     *     forwarded again
+     * @param forwarded whether a server has forwarded the request, in which case it must not be forwarded again
      * @param leaderWaitMillis how long the receiver may wait for a leader
-     * @param id the sender's ID for this attempt, used to cancel it or to fetch a streaming
-     *     response
+     * @param id the sender's ID for this attempt, used to cancel it or to fetch a streaming response
      * @param write the ID used to deduplicate a write, or null if the request has none
      */
     public record RpcRequest(
@@ -73,106 +69,78 @@ public final class RpcCodec {
             @Nullable RequestId write,
             ServerRequest request) {
         public byte[] bytes() {
-            int flags =
-                    (forwarded ? FORWARDED : 0)
-                            | (write == null ? 0 : HAS_REQUEST_ID)
-                            | (write != null && write.isRetry() ? RETRY : 0)
-                            | (request.streamed() ? STREAMED : 0);
+            int flags = (forwarded ? FORWARDED : 0)
+                    | (write == null ? 0 : HAS_REQUEST_ID)
+                    | (write != null && write.isRetry() ? RETRY : 0)
+                    | (request.streamed() ? STREAMED : 0);
             var strings = new ArrayList<String>();
-            strings.addAll(
-                    List.of(
-                            request.route().name(),
-                            request.name(),
-                            request.token(),
-                            request.client()));
+            strings.addAll(List.of(request.route().name(), request.name(), request.token(), request.client()));
             request.params()
-                    .forEach((name, values) ->
-                            values.forEach(value -> {
-                                strings.add(name);
-                                strings.add(value);
-                            }));
+                    .forEach((name, values) -> values.forEach(value -> {
+                        strings.add(name);
+                        strings.add(value);
+                    }));
             byte[] requestIdBytes =
-                    write == null
-                            ? ByteArrays.NONE
-                            : ByteArrays.of(write.client(), write.number(), write.oldest());
+                    write == null ? ByteArrays.NONE : ByteArrays.of(write.client(), write.number(), write.oldest());
             return join(
                     REQUEST_HEADER_BYTES,
-                    out ->
-                            out.put((byte) flags)
-                                    .put((byte) request.route().kind().ordinal())
-                                    .put((byte) request.consistency().ordinal())
-                                    .putInt(leaderWaitMillis)
-                                    .putLong(id)
-                                    .putLong(request.minIndex())
-                                    .putLong(request.maxWait().toNanos()),
+                    out -> out.put((byte) flags)
+                            .put((byte) request.route().kind().ordinal())
+                            .put((byte) request.consistency().ordinal())
+                            .putInt(leaderWaitMillis)
+                            .putLong(id)
+                            .putLong(request.minIndex())
+                            .putLong(request.maxWait().toNanos()),
                     strings,
                     requestIdBytes,
                     request.body());
         }
 
-        public static RpcRequest of(byte[] bytes, RpcRoute.Lookup routes)
-                throws MalformedFrameException {
-            return read(
-                    bytes,
-                    in -> {
-                        byte flags = in.get();
-                        RpcRoute.Kind kind = ROUTE_KINDS[in.get()];
-                        Consistency consistency = CONSISTENCIES[in.get()];
-                        int leaderWaitMillis = in.getInt();
-                        long id = in.getLong();
-                        long index = in.getLong();
-                        Duration wait =
-                                Duration.ofNanos(Math.clamp(in.getLong(), 0, MAX_WAIT.toNanos()));
-                        List<String> strings = readStrings(in);
-                        Map<String, List<String>> params = new TreeMap<>();
-                        for (int i = 4; i < strings.size(); i += 2) {
-                            params.computeIfAbsent(strings.get(i), _ -> new ArrayList<>(1))
-                                    .add(strings.get(i + 1));
-                        }
-                        RequestId write =
-                                (flags & HAS_REQUEST_ID) == 0
-                                        ? null
-                                        : new RequestId(
-                                                ByteArrays.readString(in),
-                                                in.getLong(),
-                                                in.getLong(),
-                                                (flags & RETRY) != 0);
-                        return new RpcRequest(
-                                (flags & FORWARDED) != 0,
-                                leaderWaitMillis,
-                                id,
-                                write,
-                                new ServerRequest(
-                                        route(routes, strings.get(0), kind),
-                                        /* name= */ strings.get(1),
-                                        params,
-                                        consistency,
-                                        index,
-                                        wait,
-                                        new Credential.Token(strings.get(2)),
-                                        (flags & STREAMED) != 0,
-                                        /* client= */ strings.get(3),
-                                        ByteArrays.readRemaining(in)));
-                    });
+        public static RpcRequest of(byte[] bytes, RpcRoute.Lookup routes) throws MalformedFrameException {
+            return read(bytes, in -> {
+                byte flags = in.get();
+                RpcRoute.Kind kind = ROUTE_KINDS[in.get()];
+                Consistency consistency = CONSISTENCIES[in.get()];
+                int leaderWaitMillis = in.getInt();
+                long id = in.getLong();
+                long index = in.getLong();
+                Duration wait = Duration.ofNanos(Math.clamp(in.getLong(), 0, MAX_WAIT.toNanos()));
+                List<String> strings = readStrings(in);
+                Map<String, List<String>> params = new TreeMap<>();
+                for (int i = 4; i < strings.size(); i += 2) {
+                    params.computeIfAbsent(strings.get(i), _ -> new ArrayList<>(1))
+                            .add(strings.get(i + 1));
+                }
+                RequestId write = (flags & HAS_REQUEST_ID) == 0
+                        ? null
+                        : new RequestId(ByteArrays.readString(in), in.getLong(), in.getLong(), (flags & RETRY) != 0);
+                return new RpcRequest(
+                        (flags & FORWARDED) != 0,
+                        leaderWaitMillis,
+                        id,
+                        write,
+                        new ServerRequest(
+                                route(routes, strings.get(0), kind),
+                                /* name= */ strings.get(1),
+                                params,
+                                consistency,
+                                index,
+                                wait,
+                                new Credential.Token(strings.get(2)),
+                                (flags & STREAMED) != 0,
+                                /* client= */ strings.get(3),
+                                ByteArrays.readRemaining(in)));
+            });
         }
     }
 
     private static RpcRoute route(RpcRoute.Lookup routes, String name, RpcRoute.Kind kind) {
         RpcRoute declared = routes.find(name);
-        return declared != null && declared.kind() == kind
-                ? declared
-                : new RpcRoute.Unknown(name, kind);
+        return declared != null && declared.kind() == kind ? declared : new RpcRoute.Unknown(name, kind);
     }
 
-    /**
-     * Encodes a fixed-size header, a string count, the length-prefixed strings, and any trailing
-     * byte arrays.
-     */
-    private static byte[] join(
-            int headerBytes,
-            Consumer<ByteBuffer> header,
-            List<String> strings,
-            byte[]... trailers) {
+    /** Encodes a fixed-size header, a string count, the length-prefixed strings, and any trailing byte arrays. */
+    private static byte[] join(int headerBytes, Consumer<ByteBuffer> header, List<String> strings, byte[]... trailers) {
         byte[][] encoded = new byte[strings.size()][];
         int length = headerBytes + Short.BYTES;
         for (int i = 0; i < encoded.length; i++) {
@@ -203,15 +171,12 @@ public final class RpcCodec {
             // Advance the position first, so that an out-of-range length fails before any memory
             // is allocated.
             in.position(from + length);
-            strings.add(
-                    new String(
-                            in.array(), in.arrayOffset() + from, length, StandardCharsets.UTF_8));
+            strings.add(new String(in.array(), in.arrayOffset() + from, length, StandardCharsets.UTF_8));
         }
         return strings;
     }
 
-    private static <T> T read(byte[] bytes, Function<ByteBuffer, T> decoder)
-            throws MalformedFrameException {
+    private static <T> T read(byte[] bytes, Function<ByteBuffer, T> decoder) throws MalformedFrameException {
         try {
             return decoder.apply(ByteBuffer.wrap(bytes));
         } catch (ApiException e) {
@@ -228,24 +193,21 @@ public final class RpcCodec {
 
     public static byte[] encodeResponse(ApiResponse response) {
         ApiResponse.QueryMeta meta = response.queryMeta();
-        int flags =
-                (meta.leader() ? KNOWN_LEADER : 0)
-                        | (meta.filtered() ? FILTERED : 0)
-                        | (response.content() == null ? 0 : CHUNKED);
+        int flags = (meta.leader() ? KNOWN_LEADER : 0)
+                | (meta.filtered() ? FILTERED : 0)
+                | (response.content() == null ? 0 : CHUNKED);
         var strings = new ArrayList<String>();
         if (response.contentType() != null || !response.headers().isEmpty()) {
             strings.add(Objects.requireNonNullElse(response.contentType(), ""));
-            response.headers()
-                    .forEach(header -> strings.addAll(List.of(header.name(), header.value())));
+            response.headers().forEach(header -> strings.addAll(List.of(header.name(), header.value())));
         }
         return join(
                 RESPONSE_HEADER_BYTES,
-                out ->
-                        out.put(OK)
-                                .put((byte) flags)
-                                .putShort((short) response.status())
-                                .putLong(meta.index())
-                                .putLong(meta.lastContactMillis()),
+                out -> out.put(OK)
+                        .put((byte) flags)
+                        .putShort((short) response.status())
+                        .putLong(meta.index())
+                        .putLong(meta.lastContactMillis()),
                 strings,
                 response.body());
     }
@@ -256,35 +218,27 @@ public final class RpcCodec {
      * @param chunks fetches the body if the response is streamed
      * @throws ApiException if the frame contains an error
      */
-    public static ApiResponse decodeResponse(byte[] bytes, StreamingBody chunks)
-            throws MalformedFrameException {
-        return read(
-                bytes,
-                in -> {
-                    throwIfError(in);
-                    byte flags = in.get();
-                    int status = in.getShort();
-                    long index = in.getLong();
-                    long lastContact = in.getLong();
-                    List<String> strings = readStrings(in);
-                    var headers = new ArrayList<Header>(strings.size() / 2);
-                    for (int i = 1; i < strings.size(); i += 2) {
-                        headers.add(new Header(strings.get(i), strings.get(i + 1)));
-                    }
-                    return new ApiResponse(
-                            status,
-                            strings.isEmpty() || strings.getFirst().isEmpty()
-                                    ? null
-                                    : strings.getFirst(),
-                            ByteArrays.readRemaining(in),
-                            headers,
-                            (flags & CHUNKED) == 0 ? null : chunks,
-                            new ApiResponse.QueryMeta(
-                                    (flags & FILTERED) != 0,
-                                    index,
-                                    (flags & KNOWN_LEADER) != 0,
-                                    lastContact));
-                });
+    public static ApiResponse decodeResponse(byte[] bytes, StreamingBody chunks) throws MalformedFrameException {
+        return read(bytes, in -> {
+            throwIfError(in);
+            byte flags = in.get();
+            int status = in.getShort();
+            long index = in.getLong();
+            long lastContact = in.getLong();
+            List<String> strings = readStrings(in);
+            var headers = new ArrayList<Header>(strings.size() / 2);
+            for (int i = 1; i < strings.size(); i += 2) {
+                headers.add(new Header(strings.get(i), strings.get(i + 1)));
+            }
+            return new ApiResponse(
+                    status,
+                    strings.isEmpty() || strings.getFirst().isEmpty() ? null : strings.getFirst(),
+                    ByteArrays.readRemaining(in),
+                    headers,
+                    (flags & CHUNKED) == 0 ? null : chunks,
+                    new ApiResponse.QueryMeta(
+                            (flags & FILTERED) != 0, index, (flags & KNOWN_LEADER) != 0, lastContact));
+        });
     }
 
     public static byte[] chunk(ChunkWriter.Chunk chunk) {
@@ -292,13 +246,11 @@ public final class RpcCodec {
     }
 
     public static ChunkWriter.Chunk chunk(byte[] bytes) throws MalformedFrameException {
-        return read(
-                bytes,
-                in -> {
-                    throwIfError(in);
-                    boolean last = in.get() != 0;
-                    return new ChunkWriter.Chunk(ByteArrays.readRemaining(in), last);
-                });
+        return read(bytes, in -> {
+            throwIfError(in);
+            boolean last = in.get() != 0;
+            return new ChunkWriter.Chunk(ByteArrays.readRemaining(in), last);
+        });
     }
 
     public static byte[] status(RemoteServer.Status status) {
@@ -306,32 +258,24 @@ public final class RpcCodec {
     }
 
     public static RemoteServer.Status status(byte[] bytes) throws MalformedFrameException {
-        return read(
-                bytes,
-                in -> {
-                    throwIfError(in);
-                    return Json.read(
-                            bytes, in.position(), in.remaining(), RemoteServer.Status.class);
-                });
+        return read(bytes, in -> {
+            throwIfError(in);
+            return Json.read(bytes, in.position(), in.remaining(), RemoteServer.Status.class);
+        });
     }
 
     public static byte[] error(ApiException error) {
-        return ByteArrays.of(
-                ERROR, error.kind().name(), error.text().getBytes(StandardCharsets.UTF_8));
+        return ByteArrays.of(ERROR, error.kind().name(), error.text().getBytes(StandardCharsets.UTF_8));
     }
 
     private static void throwIfError(ByteBuffer in) {
         if (in.get() != OK) {
             ApiException.Kind kind = kind(ByteArrays.readString(in));
-            throw new ApiException(
-                    kind, new String(ByteArrays.readRemaining(in), StandardCharsets.UTF_8));
+            throw new ApiException(kind, new String(ByteArrays.readRemaining(in), StandardCharsets.UTF_8));
         }
     }
 
-    /**
-     * Parses an error kind. An unknown kind, which a newer server may send, is mapped to {@code
-     * INTERNAL}.
-     */
+    /** Parses an error kind. An unknown kind, which a newer server may send, is mapped to {@code INTERNAL}. */
     private static ApiException.Kind kind(String name) {
         return Arrays.stream(ApiException.Kind.values())
                 .filter(kind -> kind.name().equals(name))

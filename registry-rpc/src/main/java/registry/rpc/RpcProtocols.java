@@ -6,9 +6,9 @@ import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.Protocol;
 
 /**
- * The two transport protocols that carry RPC. The LAN protocol is used within a datacenter, and its
- * peers identify themselves by node ID. The WAN protocol is used between datacenters, and its peers
- * identify themselves by datacenter name.
+ * The two transport protocols that carry RPC. The LAN protocol is used within a datacenter, and its peers identify
+ * themselves by node ID. The WAN protocol is used between datacenters, and its peers identify themselves by datacenter
+ * name.
  */
 public final class RpcProtocols {
     /** The protocol ID of LAN RPC in the handshake. */
@@ -62,12 +62,10 @@ public final class RpcProtocols {
                 /* featureLevel= */ 0);
     }
 
-    private record ClientHandler(Consumer<PeerConnection> onChange)
-            implements PeerConnection.Handler {
+    private record ClientHandler(Consumer<PeerConnection> onChange) implements PeerConnection.Handler {
         @Override
         public void request(PeerConnection.Request request) {
-            request.reject(
-                    "unexpected request: only the node that opened this connection may send requests");
+            request.reject("unexpected request: only the node that opened this connection may send requests");
         }
 
         @Override

@@ -6,11 +6,11 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The declaration of a server operation. It contains everything that an agent needs to send a
- * {@link ServerRequest} for that operation.
+ * The declaration of a server operation. It contains everything that an agent needs to send a {@link ServerRequest} for
+ * that operation.
  *
- * <p>The server's endpoint classes declare their routes as constants, such as {@code
- * KvEndpoint.GET}. There is one instance per route, so routes are compared by identity.
+ * <p>The server's endpoint classes declare their routes as constants, such as {@code KvEndpoint.GET}. There is one
+ * instance per route, so routes are compared by identity.
  */
 public interface RpcRoute {
     /** A parameter that the agent sets to its own node name. A URL cannot override it. */
@@ -20,34 +20,29 @@ public interface RpcRoute {
     String CLIENT_IP_PARAM = "_ip";
 
     /**
-     * The request type. It determines which servers may handle a request and how the request is
-     * retried. The ordinal is part of the wire format.
+     * The request type. It determines which servers may handle a request and how the request is retried. The ordinal is
+     * part of the wire format.
      */
     enum Kind {
-        /**
-         * Reads the replicated state. Supports blocking queries and all consistency modes, and is
-         * safe to retry.
-         */
+        /** Reads the replicated state. Supports blocking queries and all consistency modes, and is safe to retry. */
         QUERY,
 
         /**
-         * Runs on the leader without changing any state, for example to read Autopilot's view of
-         * the servers. Never blocks on an index, ignores the consistency mode, and is safe to
-         * retry.
+         * Runs on the leader without changing any state, for example to read Autopilot's view of the servers. Never
+         * blocks on an index, ignores the consistency mode, and is safe to retry.
          */
         LEADER_QUERY,
 
         /**
-         * Changes the state on the leader. A write is applied at most once: after an unknown
-         * outcome, it is retried only if it has a request ID for deduplication.
+         * Changes the state on the leader. A write is applied at most once: after an unknown outcome, it is retried
+         * only if it has a request ID for deduplication.
          */
         WRITE
     }
 
     /**
-     * Returns the name that identifies this route on the wire. For a public route, this is the HTTP
-     * method and path, such as {@code GET /v1/kv/}. For an internal route, it is a name such as
-     * {@code Txn.Apply}.
+     * Returns the name that identifies this route on the wire. For a public route, this is the HTTP method and path,
+     * such as {@code GET /v1/kv/}. For an internal route, it is a name such as {@code Txn.Apply}.
      */
     String name();
 
@@ -62,21 +57,21 @@ public interface RpcRoute {
     Set<RouteFlag> flags();
 
     /**
-     * Returns the query parameters that the handler reads, apart from {@code dc} and {@code
-     * pretty}. Agents drop any parameter that the route does not accept. A parameter with a leading
-     * underscore is set internally and is never taken from the URL.
+     * Returns the query parameters that the handler reads, apart from {@code dc} and {@code pretty}. Agents drop any
+     * parameter that the route does not accept. A parameter with a leading underscore is set internally and is never
+     * taken from the URL.
      */
     List<String> params();
 
     /**
-     * Returns the name of the metric in which agents record the duration of a write to this route,
-     * or empty if it is not recorded. The name is ignored for queries.
+     * Returns the name of the metric in which agents record the duration of a write to this route, or empty if it is
+     * not recorded. The name is ignored for queries.
      */
     Optional<String> timerName();
 
     /**
-     * Returns whether the route is part of the HTTP API. All other routes are internal: agents and
-     * servers call them over RPC, and they have no URL.
+     * Returns whether the route is part of the HTTP API. All other routes are internal: agents and servers call them
+     * over RPC, and they have no URL.
      */
     default boolean isPublic() {
         return path().startsWith("/");
@@ -98,13 +93,13 @@ public interface RpcRoute {
     @FunctionalInterface
     interface Lookup {
         /** Returns the route with the given {@linkplain #name name}, or null if there is none. */
-        @Nullable RpcRoute find(String name);
+        @Nullable
+        RpcRoute find(String name);
     }
 
     /**
-     * A placeholder for a requested route that this version does not declare, or declares with a
-     * different {@code Kind}. A server forwards such a request as usual, because the leader may run
-     * a newer version.
+     * A placeholder for a requested route that this version does not declare, or declares with a different
+     * {@code Kind}. A server forwards such a request as usual, because the leader may run a newer version.
      */
     record Unknown(String name, Kind kind) implements RpcRoute {
         @Override

@@ -12,13 +12,13 @@ import registry.api.ApiException;
 import registry.api.json.Json;
 
 /**
- * A client for the servers of a datacenter. Callers do not need to know which server responds, or
- * whether it runs in this process. Implementations are thread-safe.
+ * A client for the servers of a datacenter. Callers do not need to know which server responds, or whether it runs in
+ * this process. Implementations are thread-safe.
  */
 public interface ServerClient {
     /**
-     * A base interface for decorators. By default, its methods delegate to the client that {@link
-     * #serverClient} returns.
+     * A base interface for decorators. By default, its methods delegate to the client that {@link #serverClient}
+     * returns.
      */
     interface Forwarding extends ServerClient {
         /** Returns the delegate. */
@@ -66,18 +66,17 @@ public interface ServerClient {
     }
 
     /**
-     * Sends a request of any {@linkplain RpcRoute.Kind kind} and waits for the response. A blocking
-     * query returns when its result changes or its wait time elapses. A write returns when it is
-     * durable on a quorum and applied. Interrupting the thread cancels a query.
+     * Sends a request of any {@linkplain RpcRoute.Kind kind} and waits for the response. A blocking query returns when
+     * its result changes or its wait time elapses. A write returns when it is durable on a quorum and applied.
+     * Interrupting the thread cancels a query.
      *
-     * @throws ApiException if the request is rejected, there is no leader, or the servers are
-     *     overloaded; the message is intended for the user
+     * @throws ApiException if the request is rejected, there is no leader, or the servers are overloaded; the message
+     *     is intended for the user
      */
     ApiResponse call(ServerRequest request) throws InterruptedException;
 
     /**
-     * Sends a query like {@link #call(ServerRequest)}, and cancels it if no response arrives within
-     * {@code timeout}.
+     * Sends a query like {@link #call(ServerRequest)}, and cancels it if no response arrives within {@code timeout}.
      *
      * @throws ApiException TIMEOUT if there is no response in time
      */
@@ -87,8 +86,7 @@ public interface ServerClient {
         try {
             return task.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
-            throw new ApiException(
-                    ApiException.Kind.TIMEOUT, "timed out waiting for a response", e);
+            throw new ApiException(ApiException.Kind.TIMEOUT, "timed out waiting for a response", e);
         } catch (ExecutionException e) {
             throw ApiException.of(e);
         } finally {
@@ -99,8 +97,8 @@ public interface ServerClient {
     /**
      * Sends a write with {@code body} encoded as JSON, and waits for the response.
      *
-     * @throws ApiException {@code UNKNOWN} if the thread is interrupted, because the write may
-     *     still be applied. Other failures are reported as for {@link #call(ServerRequest)}.
+     * @throws ApiException {@code UNKNOWN} if the thread is interrupted, because the write may still be applied. Other
+     *     failures are reported as for {@link #call(ServerRequest)}.
      */
     default ApiResponse write(RpcRoute route, Object body) {
         try {
@@ -112,8 +110,8 @@ public interface ServerClient {
     }
 
     /**
-     * Serves a cheap query from the state in this process without blocking. Returns null if that is
-     * not possible or the query fails; the caller then uses {@link #call(ServerRequest)}.
+     * Serves a cheap query from the state in this process without blocking. Returns null if that is not possible or the
+     * query fails; the caller then uses {@link #call(ServerRequest)}.
      */
     default @Nullable ApiResponse tryQuery(ServerRequest request) {
         return null;
@@ -125,24 +123,24 @@ public interface ServerClient {
     }
 
     /**
-     * Returns the RPC addresses of the voters as {@code ip:port}. If no server reports the voters,
-     * a client agent returns the addresses of all servers that it knows.
+     * Returns the RPC addresses of the voters as {@code ip:port}. If no server reports the voters, a client agent
+     * returns the addresses of all servers that it knows.
      */
     default List<String> peers() {
         return List.of();
     }
 
     /**
-     * Returns how up to date this server's state is, which determines whether it is suitable for
-     * stale reads. The result has no meaning on a client agent.
+     * Returns how up to date this server's state is, which determines whether it is suitable for stale reads. The
+     * result has no meaning on a client agent.
      */
     default Freshness freshness() {
         return Freshness.CURRENT;
     }
 
     /**
-     * Fails the blocking queries that are waiting in this process with {@code NO_LEADER}, so that
-     * they are retried on another server. Meaningful only on a server.
+     * Fails the blocking queries that are waiting in this process with {@code NO_LEADER}, so that they are retried on
+     * another server. Meaningful only on a server.
      */
     default void abandonBlockedReads() {}
 
@@ -157,9 +155,9 @@ public interface ServerClient {
     }
 
     /**
-     * Returns a message if this agent has no cluster yet, or can reach servers but does not use
-     * them, for example because they belong to another cluster. The message explains the problem
-     * and how to fix it. Returns empty if there is no such problem.
+     * Returns a message if this agent has no cluster yet, or can reach servers but does not use them, for example
+     * because they belong to another cluster. The message explains the problem and how to fix it. Returns empty if
+     * there is no such problem.
      */
     default Optional<String> clusterProblem() {
         return Optional.empty();

@@ -17,8 +17,7 @@ import registry.common.util.ByteArrays;
  * A request from an agent to the servers.
  *
  * @param route the operation to perform
- * @param name the variable part of the URL path, such as a key or a service name; empty if the
- *     route has none
+ * @param name the variable part of the URL path, such as a key or a service name; empty if the route has none
  * @param params the query parameters, by their name in the URL; a flag has the value ""
  * @param minIndex a query blocks until its index exceeds this value; 0 means that it does not block
  * @param maxWait the longest time to block, including jitter; ignored if {@code minIndex} is 0
@@ -45,17 +44,14 @@ public record ServerRequest(
     public static final String PRETTY_PARAM = "pretty";
 
     /**
-     * Returns a non-blocking request without a body. The request uses the current thread's token
-     * from {@link TokenContext}.
+     * Returns a non-blocking request without a body. The request uses the current thread's token from
+     * {@link TokenContext}.
      */
     public static ServerRequest of(RpcRoute route, String name, Map<String, List<String>> params) {
-        return of(
-                route,
-                new Credential.Token(TokenContext.secret()),
-                r -> {
-                    r.name = name;
-                    r.params = params;
-                });
+        return of(route, new Credential.Token(TokenContext.secret()), r -> {
+            r.name = name;
+            r.params = params;
+        });
     }
 
     /** Returns a request like {@link #of(RpcRoute, String, Map)}, without parameters. */
@@ -69,27 +65,23 @@ public record ServerRequest(
     }
 
     /** Creates a request by applying {@code initializer} to a builder with default values. */
-    public static ServerRequest of(
-            RpcRoute route, Credential credential, Consumer<Builder> initializer) {
+    public static ServerRequest of(RpcRoute route, Credential credential, Consumer<Builder> initializer) {
         var builder = new Builder(route, credential);
         initializer.accept(builder);
         return builder.build();
     }
 
     /**
-     * Returns a non-blocking request for another route. The new request inherits this request's
-     * datacenter, consistency mode, credential and HTTP client identity.
+     * Returns a non-blocking request for another route. The new request inherits this request's datacenter, consistency
+     * mode, credential and HTTP client identity.
      */
     public ServerRequest derive(RpcRoute route, String name, Map<String, List<String>> params) {
-        return of(
-                        route,
-                        credential,
-                        r -> {
-                            r.name = name;
-                            r.params = params;
-                            r.consistency = consistency;
-                            r.client = client;
-                        })
+        return of(route, credential, r -> {
+                    r.name = name;
+                    r.params = params;
+                    r.consistency = consistency;
+                    r.client = client;
+                })
                 .in(datacenter());
     }
 
@@ -113,18 +105,14 @@ public record ServerRequest(
         return copy(r -> r.client = client);
     }
 
-    /**
-     * Returns a copy of this request that accepts a {@link StreamingBody} response if {@code
-     * streamed} is true.
-     */
+    /** Returns a copy of this request that accepts a {@link StreamingBody} response if {@code streamed} is true. */
     public ServerRequest streamed(boolean streamed) {
         return copy(r -> r.streamed = streamed);
     }
 
     /**
-     * Returns a copy that is a blocking query. The query waits until the index of its result
-     * exceeds {@code minIndex} or {@code maxWait} elapses. It does not block if {@code minIndex} is
-     * 0.
+     * Returns a copy that is a blocking query. The query waits until the index of its result exceeds {@code minIndex}
+     * or {@code maxWait} elapses. It does not block if {@code minIndex} is 0.
      */
     public ServerRequest waiting(long minIndex, Duration maxWait) {
         return copy(r -> {
@@ -134,8 +122,8 @@ public record ServerRequest(
     }
 
     /**
-     * Returns the request to send on a retry. For a blocking query, the time that has passed since
-     * the first attempt is subtracted from {@link #maxWait}.
+     * Returns the request to send on a retry. For a blocking query, the time that has passed since the first attempt is
+     * subtracted from {@link #maxWait}.
      *
      * @param startNanos the {@link System#nanoTime} of the first attempt
      */
@@ -202,8 +190,7 @@ public record ServerRequest(
     /**
      * Returns {@link #name()} after verifying that it is not empty.
      *
-     * @param description what the name refers to, such as {@code "node name"}; used in the error
-     *     message
+     * @param description what the name refers to, such as {@code "node name"}; used in the error message
      * @throws ApiException {@code BAD_REQUEST} if the name is empty
      */
     public String name(String description) {
@@ -244,8 +231,8 @@ public record ServerRequest(
     }
 
     /**
-     * Rejects access to an undeclared parameter. Agents forward only declared parameters, so an
-     * undeclared one would always appear absent.
+     * Rejects access to an undeclared parameter. Agents forward only declared parameters, so an undeclared one would
+     * always appear absent.
      */
     private void requireDeclared(String param) {
         if (!route.accepts(param)) {
@@ -312,16 +299,7 @@ public record ServerRequest(
 
         private ServerRequest build() {
             return new ServerRequest(
-                    route,
-                    name,
-                    params,
-                    consistency,
-                    minIndex,
-                    maxWait,
-                    credential,
-                    streamed,
-                    client,
-                    body);
+                    route, name, params, consistency, minIndex, maxWait, credential, streamed, client, body);
         }
     }
 }

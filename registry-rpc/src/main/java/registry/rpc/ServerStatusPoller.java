@@ -27,9 +27,9 @@ import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
 
 /**
- * A poller that requests the {@link ServerStatus} of the servers at a set of addresses. The
- * protocol works across clusters, so an agent can find out which cluster a server belongs to before
- * sending it any other request. This class is thread-safe.
+ * A poller that requests the {@link ServerStatus} of the servers at a set of addresses. The protocol works across
+ * clusters, so an agent can find out which cluster a server belongs to before sending it any other request. This class
+ * is thread-safe.
  */
 public final class ServerStatusPoller implements AutoCloseable {
     /** The maximum number of server addresses that are taken from gossip. */
@@ -59,11 +59,7 @@ public final class ServerStatusPoller implements AutoCloseable {
      * @param onChange called when a server connects or reports a different status; must not block
      */
     public ServerStatusPoller(
-            Transport transport,
-            String datacenter,
-            String nodeId,
-            String address,
-            Runnable onChange) {
+            Transport transport, String datacenter, String nodeId, String address, Runnable onChange) {
         this.requestBody = address.getBytes(UTF_8);
         this.transport = transport;
         this.datacenter = datacenter;
@@ -76,17 +72,14 @@ public final class ServerStatusPoller implements AutoCloseable {
      *
      * @param onCaller receives the unverified RPC address of each server that sends a request
      */
-    public static Protocol service(
-            String nodeId, Supplier<ServerStatus> status, Consumer<String> onCaller) {
-        return protocol(
-                nodeId,
-                request -> {
-                    byte[] address = request.body();
-                    if (address.length > 0 && address.length <= MAX_ADDRESS_BYTES) {
-                        onCaller.accept(new String(address, UTF_8));
-                    }
-                    request.reply(Json.write(status.get()));
-                });
+    public static Protocol service(String nodeId, Supplier<ServerStatus> status, Consumer<String> onCaller) {
+        return protocol(nodeId, request -> {
+            byte[] address = request.body();
+            if (address.length > 0 && address.length <= MAX_ADDRESS_BYTES) {
+                onCaller.accept(new String(address, UTF_8));
+            }
+            request.reply(Json.write(status.get()));
+        });
     }
 
     private static Protocol protocol(String nodeId, PeerConnection.Handler handler) {
@@ -103,11 +96,11 @@ public final class ServerStatusPoller implements AutoCloseable {
     }
 
     /**
-     * Returns the RPC addresses that servers advertise in gossip, each with the server's gossip
-     * state. The addresses have not been verified. Servers that have left are omitted.
+     * Returns the RPC addresses that servers advertise in gossip, each with the server's gossip state. The addresses
+     * have not been verified. Servers that have left are omitted.
      *
-     * <p>At most 64 addresses are returned. Servers at this agent's join addresses have the highest
-     * priority, followed by live servers.
+     * <p>At most 64 addresses are returned. Servers at this agent's join addresses have the highest priority, followed
+     * by live servers.
      */
     public static Map<String, MembershipView.State> proposedAddresses(MembershipView members) {
         return proposedAddresses(members.all(), members.joinTargets());
@@ -119,24 +112,18 @@ public final class ServerStatusPoller implements AutoCloseable {
         Map<String, MembershipView.State> addresses = new HashMap<>();
         members.stream()
                 .filter(member ->
-                        member.server()
-                                && member.rpcPort() > 0
-                                && member.state() != MembershipView.State.LEFT)
-                .sorted(
-                        Comparator.comparing((MembershipView.Peer member) ->
-                                        !joinTargets.contains(member.id()))
-                                .thenComparing(MembershipView.Peer::state))
+                        member.server() && member.rpcPort() > 0 && member.state() != MembershipView.State.LEFT)
+                .sorted(Comparator.comparing((MembershipView.Peer member) -> !joinTargets.contains(member.id()))
+                        .thenComparing(MembershipView.Peer::state))
                 .limit(MAX_ADDRESSES)
-                .forEach(member ->
-                        addresses.putIfAbsent(
-                                IpAddresses.withPort(member.address(), member.rpcPort()),
-                                member.state()));
+                .forEach(member -> addresses.putIfAbsent(
+                        IpAddresses.withPort(member.address(), member.rpcPort()), member.state()));
         return addresses;
     }
 
     /**
-     * Requests the status of the server at each address. Opens connections to new addresses, and
-     * closes connections to addresses that are no longer in the set. Does not block.
+     * Requests the status of the server at each address. Opens connections to new addresses, and closes connections to
+     * addresses that are no longer in the set. Does not block.
      *
      * @param addresses RPC addresses as {@code ip:port}
      */
@@ -156,8 +143,8 @@ public final class ServerStatusPoller implements AutoCloseable {
     }
 
     /**
-     * Returns the latest status of each server, ordered by address. A status is omitted once its
-     * connection has closed. The transport closes a connection that is silent for five seconds.
+     * Returns the latest status of each server, ordered by address. A status is omitted once its connection has closed.
+     * The transport closes a connection that is silent for five seconds.
      */
     public List<ServerStatus> responses() {
         return targets.values().stream()
@@ -182,18 +169,12 @@ public final class ServerStatusPoller implements AutoCloseable {
 
         Target(String address) {
             InetSocketAddress socketAddress = IpAddresses.socketAddress(address);
-            dialer =
-                    transport.dial(
-                            "",
-                            protocol(nodeId, this),
-                            () -> socketAddress,
-                            MAX_RECONNECT_DELAY_MILLIS);
+            dialer = transport.dial("", protocol(nodeId, this), () -> socketAddress, MAX_RECONNECT_DELAY_MILLIS);
         }
 
         @Override
         public void request(PeerConnection.Request request) {
-            request.reject(
-                    "unexpected request: only the node that opened this connection may send requests");
+            request.reject("unexpected request: only the node that opened this connection may send requests");
         }
 
         @Override
@@ -201,29 +182,24 @@ public final class ServerStatusPoller implements AutoCloseable {
             requestStatus(connection);
         }
 
-        /**
-         * Requests the server's status, unless an earlier request on this connection is still
-         * pending.
-         */
+        /** Requests the server's status, unless an earlier request on this connection is still pending. */
         void requestStatus(PeerConnection connection) {
             if (awaited.getAndSet(connection) == connection) {
                 return;
             }
 
-            var _ =
-                    connection
-                            .call(STATUS, requestBody, REQUEST_TIMEOUT_MILLIS, 0)
-                            .thenAccept(body ->
-                                    receive(connection, Json.read(body, ServerStatus.class)))
-                            .whenComplete((_, error) -> {
-                                awaited.compareAndSet(connection, null);
-                                if (error != null) {
-                                    log.debug(
-                                            "failed to request server status: address={} error=\"{}\"",
-                                            connection.host(),
-                                            error.toString());
-                                }
-                            });
+            var _ = connection
+                    .call(STATUS, requestBody, REQUEST_TIMEOUT_MILLIS, 0)
+                    .thenAccept(body -> receive(connection, Json.read(body, ServerStatus.class)))
+                    .whenComplete((_, error) -> {
+                        awaited.compareAndSet(connection, null);
+                        if (error != null) {
+                            log.debug(
+                                    "failed to request server status: address={} error=\"{}\"",
+                                    connection.host(),
+                                    error.toString());
+                        }
+                    });
         }
 
         private void receive(PeerConnection connection, ServerStatus status) {

@@ -4,10 +4,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The request ID of the write that the current thread is handling. The code that proposes commands
- * reads the ID from this context, so the ID does not have to be passed through every method. If an
- * endpoint proposes several commands for one write, it must propose them in the same order on every
- * attempt.
+ * The request ID of the write that the current thread is handling. The code that proposes commands reads the ID from
+ * this context, so the ID does not have to be passed through every method. If an endpoint proposes several commands for
+ * one write, it must propose them in the same order on every attempt.
  */
 public final class WriteContext {
     private static final ScopedValue<WriteContext> CURRENT = ScopedValue.newInstance();
@@ -19,10 +18,7 @@ public final class WriteContext {
         this.id = id;
     }
 
-    /**
-     * Runs an operation with {@code id} as the current request ID. A null ID leaves the context
-     * unchanged.
-     */
+    /** Runs an operation with {@code id} as the current request ID. A null ID leaves the context unchanged. */
     public static <T, X extends Throwable> T as(
             @Nullable RequestId id, ScopedValue.CallableOp<? extends T, X> operation) throws X {
         return id == null
@@ -36,8 +32,8 @@ public final class WriteContext {
     }
 
     /**
-     * Returns the request ID of the write that the current thread is handling, if the write is a
-     * retry and this attempt has not proposed a Raft command yet. Otherwise returns empty.
+     * Returns the request ID of the write that the current thread is handling, if the write is a retry and this attempt
+     * has not proposed a Raft command yet. Otherwise returns empty.
      */
     public static Optional<RequestId> unloggedRetry() {
         return CURRENT.isBound() && CURRENT.get().id.isRetry() && CURRENT.get().parts == 0
@@ -45,10 +41,7 @@ public final class WriteContext {
                 : Optional.empty();
     }
 
-    /**
-     * Returns the position of the next command within the current write, starting at 0, and
-     * advances the position.
-     */
+    /** Returns the position of the next command within the current write, starting at 0, and advances the position. */
     public static int nextPart() {
         return CURRENT.get().parts++;
     }

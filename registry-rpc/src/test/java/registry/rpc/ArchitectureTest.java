@@ -18,25 +18,23 @@ class ArchitectureTest {
             slices().matching("registry.rpc.(**)").should().beFreeOfCycles();
 
     /**
-     * The root package, which implements requests and retries, depends on the subpackages. A
-     * dependency in the other direction would create a cycle.
+     * The root package, which implements requests and retries, depends on the subpackages. A dependency in the other
+     * direction would create a cycle.
      */
     @ArchTest
-    static final ArchRule subpackagesDoNotDependOnTheRoot =
-            noClasses()
-                    .that()
-                    .resideInAPackage("registry.rpc.*..")
-                    .should()
-                    .dependOnClassesThat()
-                    .resideInAPackage("registry.rpc");
+    static final ArchRule subpackagesDoNotDependOnTheRoot = noClasses()
+            .that()
+            .resideInAPackage("registry.rpc.*..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("registry.rpc");
 
     @ArchTest
-    static final ArchRule onlyTransportOpensSockets =
-            noClasses()
-                    .that()
-                    .resideOutsideOfPackage("registry.rpc.transport..")
-                    .should()
-                    .dependOnClassesThat()
-                    .haveNameMatching(
-                            "java\\.net\\.(Server|Datagram)?Socket|javax\\.net\\.ssl\\.SSLSocket.*|java\\.nio\\.channels\\..*SocketChannel");
+    static final ArchRule onlyTransportOpensSockets = noClasses()
+            .that()
+            .resideOutsideOfPackage("registry.rpc.transport..")
+            .should()
+            .dependOnClassesThat()
+            .haveNameMatching(
+                    "java\\.net\\.(Server|Datagram)?Socket|javax\\.net\\.ssl\\.SSLSocket.*|java\\.nio\\.channels\\..*SocketChannel");
 }

@@ -11,8 +11,8 @@ import registry.common.limit.ClientQuota;
 
 class ChunkWriterTest {
     /**
-     * The number of responses that are never fetched. This number exceeds the per-client limit on
-     * concurrent large responses.
+     * The number of responses that are never fetched. This number exceeds the per-client limit on concurrent large
+     * responses.
      */
     private static final int UNFETCHED_RESPONSES = 64;
 
@@ -25,21 +25,17 @@ class ChunkWriterTest {
     @Test
     void reportsInterruptedBodyAsOverload() {
         var writer = new ChunkWriter();
-        Thread.startVirtualThread(() ->
-                writer.write(
-                        quota,
-                        "client",
-                        _ -> {
-                            Thread.currentThread().interrupt();
-                            throw new InterruptedIOException();
-                        }));
+        Thread.startVirtualThread(() -> writer.write(quota, "client", _ -> {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException();
+        }));
 
         assertThatThrownBy(writer::read).hasMessage(ClientQuota.exhausted().getMessage());
     }
 
     /**
-     * Verifies that a response whose body is never fetched does not block other responses. An agent
-     * may receive the headers of a large response and never fetch the body.
+     * Verifies that a response whose body is never fetched does not block other responses. An agent may receive the
+     * headers of a large response and never fetch the body.
      */
     @Test
     void unfetchedResponsesDoNotConsumeQuota() throws Exception {

@@ -16,26 +16,18 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
 import registry.api.ApiException.Kind;
 
-/**
- * Tests the retry rules, in particular that a write with an unknown outcome is retried only if it
- * has a request ID.
- */
+/** Tests the retry rules, in particular that a write with an unknown outcome is retried only if it has a request ID. */
 class RetryStateTest {
     private static final int LEADER_WAIT_MILLIS = 7_000;
 
     private static RetryState write(boolean hasRequestId, int leaderWaitMillis) {
         return new RetryState(
-                hasRequestId ? new RequestId("client", 1, 1) : null,
-                leaderWaitMillis,
-                1_000,
-                Duration.ZERO,
-                0);
+                hasRequestId ? new RequestId("client", 1, 1) : null, leaderWaitMillis, 1_000, Duration.ZERO, 0);
     }
 
     private static @Nullable Kind fail(RetryState write, Kind failure, long atMillis) {
         long now = TimeUnit.MILLISECONDS.toNanos(atMillis);
-        ApiException error =
-                write.recordFailure(new ApiException(failure, failure.name()), now, now);
+        ApiException error = write.recordFailure(new ApiException(failure, failure.name()), now, now);
         return error == null ? null : error.kind();
     }
 
@@ -49,8 +41,7 @@ class RetryStateTest {
     }
 
     /**
-     * The failures occur 10 ms apart. An empty expected value means that the write is retried after
-     * the last failure.
+     * The failures occur 10 ms apart. An empty expected value means that the write is retried after the last failure.
      */
     @ParameterizedTest
     @CsvSource({
@@ -68,8 +59,7 @@ class RetryStateTest {
         "true,  UNKNOWN RESULT_LOST, RESULT_LOST",
         "false, NO_LEADER UNKNOWN,  UNKNOWN",
     })
-    void retriesOrReportsDependingOnErrorKind(
-            boolean hasRequestId, String failures, Kind expected) {
+    void retriesOrReportsDependingOnErrorKind(boolean hasRequestId, String failures, Kind expected) {
         RetryState write = write(hasRequestId, LEADER_WAIT_MILLIS);
         Kind reported = null;
         long elapsedMillis = 0;
@@ -99,8 +89,8 @@ class RetryStateTest {
     }
 
     /**
-     * A write whose outcome is unknown must be retried even if its leader wait timeout has elapsed.
-     * This case can occur on a server that forwards a request.
+     * A write whose outcome is unknown must be retried even if its leader wait timeout has elapsed. This case can occur
+     * on a server that forwards a request.
      */
     @Test
     void retriesUnknownOutcomeForAtLeastTwoSeconds() {
@@ -130,6 +120,7 @@ class RetryStateTest {
         assertThat(write.serverLeaderWaitMillis(0)).isEqualTo(1_000);
         assertThat(write.serverLeaderWaitMillis(TimeUnit.MILLISECONDS.toNanos(6_500)))
                 .isEqualTo(500);
-        assertThat(write.serverLeaderWaitMillis(TimeUnit.MILLISECONDS.toNanos(8_000))).isZero();
+        assertThat(write.serverLeaderWaitMillis(TimeUnit.MILLISECONDS.toNanos(8_000)))
+                .isZero();
     }
 }

@@ -25,33 +25,32 @@ class RetryingServerClientTest {
     private boolean requestIdsRequired = true;
 
     @AutoClose
-    private final RetryingServerClient client =
-            new RetryingServerClient() {
-                @Override
-                protected RpcTarget selectServer(boolean stale, @Nullable RpcTarget failed) {
-                    return failed == first ? second : first;
-                }
+    private final RetryingServerClient client = new RetryingServerClient() {
+        @Override
+        protected RpcTarget selectServer(boolean stale, @Nullable RpcTarget failed) {
+            return failed == first ? second : first;
+        }
 
-                @Override
-                protected long checkServers(boolean idle) {
-                    throw new UnsupportedOperationException();
-                }
+        @Override
+        protected long checkServers(boolean idle) {
+            throw new UnsupportedOperationException();
+        }
 
-                @Override
-                protected ApiException noServerError() {
-                    return ApiException.noLeader();
-                }
+        @Override
+        protected ApiException noServerError() {
+            return ApiException.noLeader();
+        }
 
-                @Override
-                protected int maxServerLeaderWaitMillis() {
-                    return 1_000;
-                }
+        @Override
+        protected int maxServerLeaderWaitMillis() {
+            return 1_000;
+        }
 
-                @Override
-                protected boolean requiresRequestIds() {
-                    return requestIdsRequired;
-                }
-            };
+        @Override
+        protected boolean requiresRequestIds() {
+            return requestIdsRequired;
+        }
+    };
 
     private final class Server implements RpcTarget {
         final String name;
@@ -96,8 +95,7 @@ class RetryingServerClientTest {
     @Test
     void retriesReadOnAnotherServerWhenNoLeader() throws InterruptedException {
         first.failures.add(Kind.NO_LEADER);
-        ServerRequest read =
-                ServerRequest.of(new RpcRoute.Unknown("Test.Read", RpcRoute.Kind.QUERY), "x");
+        ServerRequest read = ServerRequest.of(new RpcRoute.Unknown("Test.Read", RpcRoute.Kind.QUERY), "x");
         assertThat(client.call(read)).isEqualTo(REPLY);
         first.failures.add(Kind.REFUSED);
         assertThatThrownBy(() -> client.call(read)).hasMessage("first");

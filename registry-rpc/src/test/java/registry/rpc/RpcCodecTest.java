@@ -14,18 +14,17 @@ import registry.common.util.ByteArrays;
 class RpcCodecTest {
     private static final RpcRoute QUERY = new RpcRoute.Unknown("Test.Query", RpcRoute.Kind.QUERY);
     private static final RpcRoute.Lookup NO_ROUTES = _ -> null;
-    private static final ServerRequest READ =
-            new ServerRequest(
-                    QUERY,
-                    "a \"b\" \u00e9",
-                    Map.of("raw", List.of(""), "tag", List.of("x", "y")),
-                    Consistency.STALE,
-                    -7,
-                    Duration.ofMillis(90_500),
-                    new Credential.Token("s3cret"),
-                    true,
-                    "10.0.0.1",
-                    ByteArrays.NONE);
+    private static final ServerRequest READ = new ServerRequest(
+            QUERY,
+            "a \"b\" \u00e9",
+            Map.of("raw", List.of(""), "tag", List.of("x", "y")),
+            Consistency.STALE,
+            -7,
+            Duration.ofMillis(90_500),
+            new Credential.Token("s3cret"),
+            true,
+            "10.0.0.1",
+            ByteArrays.NONE);
 
     @Test
     void requestRoundTrips() throws RpcCodec.MalformedFrameException {
@@ -34,8 +33,7 @@ class RpcCodecTest {
                 .usingRecursiveComparison()
                 .isEqualTo(read);
         var id = new RequestId("client", 7, 3).asRetry();
-        var write =
-                new RpcCodec.RpcRequest(false, 5, 6, id, READ.withBody("value".getBytes(UTF_8)));
+        var write = new RpcCodec.RpcRequest(false, 5, 6, id, READ.withBody("value".getBytes(UTF_8)));
         assertThat(RpcCodec.RpcRequest.of(write.bytes(), NO_ROUTES))
                 .usingRecursiveComparison()
                 .isEqualTo(write);
@@ -70,9 +68,7 @@ class RpcCodecTest {
 
     @Test
     void serverAuthorityArrivesAsAnonymousToken() throws Exception {
-        var sent =
-                new RpcCodec.RpcRequest(
-                        true, 0, 1, null, READ.with(Credential.ServerAuthority.INSTANCE));
+        var sent = new RpcCodec.RpcRequest(true, 0, 1, null, READ.with(Credential.ServerAuthority.INSTANCE));
 
         var received = RpcCodec.RpcRequest.of(sent.bytes(), NO_ROUTES);
 
@@ -85,6 +81,7 @@ class RpcCodecTest {
         var write = new RpcRoute.Unknown(QUERY.name(), RpcRoute.Kind.WRITE);
 
         assertThat(RpcCodec.RpcRequest.of(frame, _ -> QUERY).request().route()).isSameAs(QUERY);
-        assertThat(RpcCodec.RpcRequest.of(frame, _ -> write).request().isWrite()).isFalse();
+        assertThat(RpcCodec.RpcRequest.of(frame, _ -> write).request().isWrite())
+                .isFalse();
     }
 }

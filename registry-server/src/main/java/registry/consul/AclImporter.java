@@ -32,15 +32,11 @@ import registry.server.state.Op;
 import registry.server.state.State;
 
 /**
- * Converts the ACL tokens, policies and roles in Consul's snapshots and Raft log to state store
- * operations. It also converts the log entries that delete tokens, policies, roles, auth methods or
- * binding rules.
+ * Converts the ACL tokens, policies and roles in Consul's snapshots and Raft log to state store operations. It also
+ * converts the log entries that delete tokens, policies, roles, auth methods or binding rules.
  */
 final class AclImporter {
-    /**
-     * The number of seconds between Go's zero time, which is the start of year 1, and the Unix
-     * epoch.
-     */
+    /** The number of seconds between Go's zero time, which is the start of year 1, and the Unix epoch. */
     private static final long SECONDS_TO_1970 = 62_135_596_800L;
 
     private AclImporter() {}
@@ -53,28 +49,23 @@ final class AclImporter {
             case ACL_ROLE -> rows(type, request.path("Roles"));
             case ACL_TOKEN_DELETE -> new AclOp.DeleteTokens(strings(request.path("TokenIDs")));
             case ACL_AUTH_METHOD_DELETE ->
-                    deleteEach(
-                            strings(request.path("AuthMethodNames")),
-                            AuthMethodOp.DeleteMethod::new);
+                deleteEach(strings(request.path("AuthMethodNames")), AuthMethodOp.DeleteMethod::new);
             case ACL_BINDING_RULE_DELETE ->
-                    deleteEach(
-                            strings(request.path("BindingRuleIDs")), AuthMethodOp.DeleteRule::new);
-            case ACL_POLICY_DELETE ->
-                    deleteEach(strings(request.path("PolicyIDs")), AclOp.DeletePolicy::new);
-            case null, default ->
-                    deleteEach(strings(request.path("RoleIDs")), AclOp.DeleteRole::new);
+                deleteEach(strings(request.path("BindingRuleIDs")), AuthMethodOp.DeleteRule::new);
+            case ACL_POLICY_DELETE -> deleteEach(strings(request.path("PolicyIDs")), AclOp.DeletePolicy::new);
+            case null, default -> deleteEach(strings(request.path("RoleIDs")), AclOp.DeleteRole::new);
         };
     }
 
     /**
-     * Converts a command of the legacy ACL API, which Consul supported until 1.10. Such a command
-     * identifies a token by its secret.
+     * Converts a command of the legacy ACL API, which Consul supported until 1.10. Such a command identifies a token by
+     * its secret.
      *
-     * <p>Returns null if the token has not been imported. A new token has no AccessorID until
-     * Consul's leader, since 1.4, upgrades it with another command.
+     * <p>Returns null if the token has not been imported. A new token has no AccessorID until Consul's leader, since
+     * 1.4, upgrades it with another command.
      */
-    static @Nullable Op<?> legacyCommand(
-            State state, JsonNode request, Map<String, Integer> skipped) throws IOException {
+    static @Nullable Op<?> legacyCommand(State state, JsonNode request, Map<String, Integer> skipped)
+            throws IOException {
         JsonNode legacy = request.path("ACL");
         AclToken token = AclTables.bySecret(state, legacy.path("ID").asText());
         if (token == null) {
@@ -84,15 +75,14 @@ final class AclImporter {
         if (request.path("Op").asText().equals("delete")) {
             return new AclOp.DeleteTokens(List.of(AclTables.key(token)));
         }
-        return token(
-                JsonNodeFactory.instance
-                        .objectNode()
-                        .put("AccessorID", token.accessorId())
-                        .put("SecretID", token.secretId())
-                        .put("CreateTime", encodeTime(token.createTime()))
-                        .put("Description", legacy.path("Name").asText())
-                        .put("Type", legacy.path("Type").asText())
-                        .put("Rules", legacy.path("Rules").asText()));
+        return token(JsonNodeFactory.instance
+                .objectNode()
+                .put("AccessorID", token.accessorId())
+                .put("SecretID", token.secretId())
+                .put("CreateTime", encodeTime(token.createTime()))
+                .put("Description", legacy.path("Name").asText())
+                .put("Type", legacy.path("Type").asText())
+                .put("Rules", legacy.path("Rules").asText()));
     }
 
     private static Op<?> deleteEach(List<String> ids, Function<String, Op<?>> deletion) {
@@ -114,18 +104,17 @@ final class AclImporter {
             // when it stores the object.
             row.remove("Hash");
             // The Eclipse compiler rejects this switch as a method argument.
-            Op<?> op =
-                    switch (type) {
-                        case ACL_TOKEN -> token(row);
-                        case ACL_POLICY -> {
-                            AclPolicy policy = ConsulStructMapper.record(row, AclPolicy.class);
-                            yield tx -> AclTables.put(tx, AclTables.POLICIES, policy);
-                        }
-                        case null, default -> {
-                            AclRole role = ConsulStructMapper.record(row, AclRole.class);
-                            yield tx -> AclTables.put(tx, AclTables.ROLES, role);
-                        }
-                    };
+            Op<?> op = switch (type) {
+                case ACL_TOKEN -> token(row);
+                case ACL_POLICY -> {
+                    AclPolicy policy = ConsulStructMapper.record(row, AclPolicy.class);
+                    yield tx -> AclTables.put(tx, AclTables.POLICIES, policy);
+                }
+                case null, default -> {
+                    AclRole role = ConsulStructMapper.record(row, AclRole.class);
+                    yield tx -> AclTables.put(tx, AclTables.ROLES, role);
+                }
+            };
             ops.add(op);
         }
         // Even built-in objects count: Consul may have replicated them, or its management tokens
@@ -138,8 +127,7 @@ final class AclImporter {
 
     private static Op<?> token(ObjectNode row) throws IOException {
         var ops = new ArrayList<Op<?>>();
-        ArrayNode policies =
-                row.path("Policies") instanceof ArrayNode given ? given : row.putArray("Policies");
+        ArrayNode policies = row.path("Policies") instanceof ArrayNode given ? given : row.putArray("Policies");
         if (policies.isEmpty() && row.path("Type").asText("").equals("management")) {
             policies.addObject().put("ID", AclTables.MANAGEMENT);
         }
@@ -164,8 +152,7 @@ final class AclImporter {
     }
 
     /**
-     * Returns an operation that schedules the expiry of imported tokens and removes those that have
-     * already expired.
+     * Returns an operation that schedules the expiry of imported tokens and removes those that have already expired.
      */
     static Op<?> restartExpiry(Instant now) {
         return tx -> {
@@ -177,9 +164,7 @@ final class AclImporter {
                     if (remainingMillis <= 0) {
                         tx.delete(AclTables.TOKENS, AclTables.key(row.token()));
                     } else {
-                        tx.put(
-                                AclTables.TOKENS,
-                                new StoredToken(row.token(), tx.time() + remainingMillis));
+                        tx.put(AclTables.TOKENS, new StoredToken(row.token(), tx.time() + remainingMillis));
                     }
                 }
             }
@@ -198,7 +183,8 @@ final class AclImporter {
     /** Converts the rules of a legacy token, from before Consul 1.4, to a policy. */
     private static AclPolicy legacyPolicy(String accessorId, String rules) throws IOException {
         String name = "legacy-" + accessorId;
-        String id = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8)).toString();
+        String id =
+                UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8)).toString();
         List<Rule> parsed;
         try {
             parsed = PolicyParser.parseLegacy(rules);
@@ -210,8 +196,8 @@ final class AclImporter {
     }
 
     /**
-     * Converts Go's binary time format (version, seconds, nanoseconds, zone) to RFC 3339. Returns
-     * an empty string for a missing time.
+     * Converts Go's binary time format (version, seconds, nanoseconds, zone) to RFC 3339. Returns an empty string for a
+     * missing time.
      */
     private static String decodeTime(JsonNode value) throws IOException {
         byte[] bytes = MsgpackDecoder.bytesOf(value);
@@ -219,14 +205,14 @@ final class AclImporter {
             return "";
         }
         ByteBuffer in = ByteBuffer.wrap(bytes, 1, 12);
-        return Instant.ofEpochSecond(in.getLong() - SECONDS_TO_1970, in.getInt()).toString();
+        return Instant.ofEpochSecond(in.getLong() - SECONDS_TO_1970, in.getInt())
+                .toString();
     }
 
     /** Converts an RFC 3339 time to Go's binary time format, in UTC. */
     static byte[] encodeTime(String time) {
         Instant instant = Instant.parse(time);
-        return ByteArrays.of(
-                (byte) 1, instant.getEpochSecond() + SECONDS_TO_1970, instant.getNano(), (short) 0);
+        return ByteArrays.of((byte) 1, instant.getEpochSecond() + SECONDS_TO_1970, instant.getNano(), (short) 0);
     }
 
     private static List<String> strings(JsonNode list) throws JsonProcessingException {

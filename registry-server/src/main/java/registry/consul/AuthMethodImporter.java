@@ -21,16 +21,14 @@ import registry.server.state.Keys;
 import registry.server.state.Op;
 
 /**
- * Converts the auth methods and binding rules in Consul's snapshots and Raft log to state store
- * operations. If the registry's API would reject an auth method, the method and its binding rules
- * are skipped. The tokens that a skipped method issued are still imported, so that running
- * workloads keep their access.
+ * Converts the auth methods and binding rules in Consul's snapshots and Raft log to state store operations. If the
+ * registry's API would reject an auth method, the method and its binding rules are skipped. The tokens that a skipped
+ * method issued are still imported, so that running workloads keep their access.
  */
 final class AuthMethodImporter {
     private AuthMethodImporter() {}
 
-    static Op<?> methods(Iterable<JsonNode> rows, Map<String, Integer> skipped)
-            throws JsonProcessingException {
+    static Op<?> methods(Iterable<JsonNode> rows, Map<String, Integer> skipped) throws JsonProcessingException {
         var ops = new ArrayList<Op<?>>();
         for (JsonNode value : rows) {
             ObjectNode row = ConsulStructMapper.record(value, ObjectNode.class);
@@ -44,8 +42,7 @@ final class AuthMethodImporter {
                     return true;
                 });
             } catch (ApiException e) {
-                ImportReport.count(
-                        skipped, "ACL auth methods of an unsupported type or configuration");
+                ImportReport.count(skipped, "ACL auth methods of an unsupported type or configuration");
                 // This version of the method is skipped, so delete any older version that was
                 // imported. The older version may trust an issuer that has since been removed.
                 ops.add(tx -> {
@@ -58,18 +55,16 @@ final class AuthMethodImporter {
     }
 
     /**
-     * Decodes an auth method with the decoder for API requests, which ignores the case of field
-     * names. Consul stores {@code Config} as the client sent it. The default mapper would silently
-     * drop a restriction that is capitalized differently, such as {@code boundissuer}.
+     * Decodes an auth method with the decoder for API requests, which ignores the case of field names. Consul stores
+     * {@code Config} as the client sent it. The default mapper would silently drop a restriction that is capitalized
+     * differently, such as {@code boundissuer}.
      */
     private static AuthMethod decode(ObjectNode row) {
-        return RequestBodyDecoder.read(
-                Json.write(row),
-                body -> {
-                    AuthMethod method = body.record(AuthMethod.class);
-                    body.ignoreRest();
-                    return method;
-                });
+        return RequestBodyDecoder.read(Json.write(row), body -> {
+            AuthMethod method = body.record(AuthMethod.class);
+            body.ignoreRest();
+            return method;
+        });
     }
 
     static Op<?> rules(Iterable<JsonNode> rows) throws JsonProcessingException {
@@ -86,9 +81,8 @@ final class AuthMethodImporter {
     }
 
     /**
-     * Returns an operation that deletes every binding rule whose auth method does not exist, for
-     * example because the method was skipped. Apply it after all auth methods and binding rules
-     * have been imported.
+     * Returns an operation that deletes every binding rule whose auth method does not exist, for example because the
+     * method was skipped. Apply it after all auth methods and binding rules have been imported.
      */
     static Op<?> deleteOrphanedRules() {
         return tx -> {

@@ -16,9 +16,8 @@ import org.apache.commons.io.function.IOBiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A reader for BoltDB files. Consul stores its Raft log in this format. The file is a B+ tree:
- * branch pages point to other pages, and leaf pages contain the keys and values. See page.go and
- * db.go in go.etcd.io/bbolt.
+ * A reader for BoltDB files. Consul stores its Raft log in this format. The file is a B+ tree: branch pages point to
+ * other pages, and leaf pages contain the keys and values. See page.go and db.go in go.etcd.io/bbolt.
  */
 record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable {
     private static final int MAGIC = 0xED0CDAED;
@@ -44,19 +43,13 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
         }
     }
 
-    /**
-     * Returns the valid meta page with the highest transaction ID. BoltDB writes the two meta pages
-     * alternately.
-     */
+    /** Returns the valid meta page with the highest transaction ID. BoltDB writes the two meta pages alternately. */
     private static Meta readNewestMeta(FileChannel file, Path path) throws IOException {
         Meta newest = null;
         // The offset of the second meta page depends on the page size. The first meta page records
         // that size but may be corrupt, so try each common page size.
         for (long offset : new long[] {0, 1 << 12, 1 << 13, 1 << 14, 1 << 16}) {
-            Meta meta =
-                    offset + PAGE_HEADER + META_BYTES > file.size()
-                            ? null
-                            : readMeta(file, path, offset);
+            Meta meta = offset + PAGE_HEADER + META_BYTES > file.size() ? null : readMeta(file, path, offset);
             if (meta != null && (newest == null || meta.transaction > newest.transaction)) {
                 newest = meta;
             }
@@ -67,8 +60,7 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
         return newest;
     }
 
-    private static @Nullable Meta readMeta(FileChannel file, Path path, long offset)
-            throws IOException {
+    private static @Nullable Meta readMeta(FileChannel file, Path path, long offset) throws IOException {
         ByteBuffer in = read(file, path, offset + PAGE_HEADER, META_BYTES);
         if (in.getInt(0) != MAGIC || in.getInt(4) != VERSION) {
             return null;
@@ -78,35 +70,28 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
         for (int i = 0; i < META_BYTES - Long.BYTES; i++) {
             sum = (sum ^ Byte.toUnsignedInt(in.get(i))) * 0x100000001b3L;
         }
-        return sum == in.getLong(56)
-                ? new Meta(in.getInt(8), in.getLong(16), in.getLong(48))
-                : null;
+        return sum == in.getLong(56) ? new Meta(in.getInt(8), in.getLong(16), in.getLong(48)) : null;
     }
 
     /**
-     * Passes each key and value of a top-level bucket to {@code visitor}, in the lexicographic
-     * order of the keys. Does nothing if the bucket does not exist.
+     * Passes each key and value of a top-level bucket to {@code visitor}, in the lexicographic order of the keys. Does
+     * nothing if the bucket does not exist.
      */
     void forEach(String bucket, IOBiConsumer<byte[], byte[]> visitor) throws IOException {
         byte[] name = bucket.getBytes(StandardCharsets.UTF_8);
         var seen = new HashSet<Long>();
-        walk(
-                page(meta.root),
-                seen,
-                (key, value, isBucket) -> {
-                    if (isBucket && Arrays.equals(key, name)) {
-                        ByteBuffer in = ByteBuffer.wrap(value).order(ByteOrder.LITTLE_ENDIAN);
-                        long root = in.getLong(0);
-                        // A small bucket is stored inline, as a page that follows the bucket
-                        // header.
-                        ByteBuffer first =
-                                root == 0
-                                        ? in.slice(PAGE_HEADER, value.length - PAGE_HEADER)
-                                                .order(ByteOrder.LITTLE_ENDIAN)
-                                        : page(root);
-                        walk(first, seen, (k, v, inner) -> visitor.accept(k, v));
-                    }
-                });
+        walk(page(meta.root), seen, (key, value, isBucket) -> {
+            if (isBucket && Arrays.equals(key, name)) {
+                ByteBuffer in = ByteBuffer.wrap(value).order(ByteOrder.LITTLE_ENDIAN);
+                long root = in.getLong(0);
+                // A small bucket is stored inline, as a page that follows the bucket
+                // header.
+                ByteBuffer first = root == 0
+                        ? in.slice(PAGE_HEADER, value.length - PAGE_HEADER).order(ByteOrder.LITTLE_ENDIAN)
+                        : page(root);
+                walk(first, seen, (k, v, inner) -> visitor.accept(k, v));
+            }
+        });
     }
 
     private interface ElementVisitor {
@@ -122,8 +107,7 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
                 if (flags == BRANCH) {
                     long child = page.getLong(offset + 8);
                     if (!seen.add(child)) {
-                        throw new IOException(
-                                path + " is corrupt: page " + child + " is referenced twice");
+                        throw new IOException(path + " is corrupt: page " + child + " is referenced twice");
                     }
                     walk(page(child), seen, elements);
                 } else if (flags == LEAF) {
@@ -152,20 +136,17 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
     /** Reads a page and its overflow pages. */
     private ByteBuffer page(long id) throws IOException {
         long offset = id * meta.pageSize;
-        long overflow = Integer.toUnsignedLong(read(file, path, offset, PAGE_HEADER).getInt(12));
+        long overflow =
+                Integer.toUnsignedLong(read(file, path, offset, PAGE_HEADER).getInt(12));
         long length = (overflow + 1) * meta.pageSize;
         if (length > MAX_PAGE_BYTES) {
             throw new IOException(
-                    path
-                            + " is corrupt: a page header specifies an invalid length of "
-                            + length
-                            + " bytes");
+                    path + " is corrupt: a page header specifies an invalid length of " + length + " bytes");
         }
         return read(file, path, offset, (int) length);
     }
 
-    private static ByteBuffer read(FileChannel file, Path path, long offset, int length)
-            throws IOException {
+    private static ByteBuffer read(FileChannel file, Path path, long offset, int length) throws IOException {
         if (offset < 0 || offset + length > file.size()) {
             throw new EOFException(path + " is truncated");
         }

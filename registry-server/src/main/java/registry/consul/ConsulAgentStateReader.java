@@ -22,24 +22,21 @@ import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 
 /**
- * The services and checks that were registered through a Consul agent's API. Consul stores each
- * registration as a JSON file in the {@code services} or {@code checks} subdirectory of its data
- * directory.
+ * The services and checks that were registered through a Consul agent's API. Consul stores each registration as a JSON
+ * file in the {@code services} or {@code checks} subdirectory of its data directory.
  *
  * @param services the services, as bodies of {@code PUT /v1/agent/service/register}
- * @param checks the checks, as bodies of {@code PUT /v1/agent/check/register}. They include the
- *     checks of maintenance mode, which that route rejects.
+ * @param checks the checks, as bodies of {@code PUT /v1/agent/check/register}. They include the checks of maintenance
+ *     mode, which that route rejects.
  * @param unreadable each file that could not be imported, with the reason
  */
-public record ConsulAgentStateReader(
-        List<ObjectNode> services, List<ObjectNode> checks, List<String> unreadable) {
+public record ConsulAgentStateReader(List<ObjectNode> services, List<ObjectNode> checks, List<String> unreadable) {
     private static final String NODE_ID = "node-id";
     private static final String SERVICES = "services";
     private static final String CHECKS = "checks";
 
     public static boolean existsIn(Path dataDir) {
-        return Stream.of(NODE_ID, SERVICES, CHECKS)
-                .anyMatch(name -> Files.exists(dataDir.resolve(name)));
+        return Stream.of(NODE_ID, SERVICES, CHECKS).anyMatch(name -> Files.exists(dataDir.resolve(name)));
     }
 
     public static Optional<String> nodeId(Path dataDir) throws IOException {
@@ -51,26 +48,15 @@ public record ConsulAgentStateReader(
 
     public static ConsulAgentStateReader read(Path dataDir, Instant now) throws IOException {
         List<String> unreadable = new ArrayList<>();
-        List<ObjectNode> services =
-                files(dataDir.resolve(SERVICES), now, unreadable, (file, _) -> service(file));
+        List<ObjectNode> services = files(dataDir.resolve(SERVICES), now, unreadable, (file, _) -> service(file));
         Map<String, String> statuses = new HashMap<>();
-        files(
-                dataDir.resolve(CHECKS).resolve("state"),
-                now,
-                unreadable,
-                (file, _) -> {
-                    boolean isExpired = file.path("Expires").longValue() <= now.getEpochSecond();
-                    statuses.put(
-                            text(file, "CheckID"),
-                            isExpired ? HealthCheck.CRITICAL : text(file, "Status"));
-                    return null;
-                });
+        files(dataDir.resolve(CHECKS).resolve("state"), now, unreadable, (file, _) -> {
+            boolean isExpired = file.path("Expires").longValue() <= now.getEpochSecond();
+            statuses.put(text(file, "CheckID"), isExpired ? HealthCheck.CRITICAL : text(file, "Status"));
+            return null;
+        });
         List<ObjectNode> checks =
-                files(
-                        dataDir.resolve(CHECKS),
-                        now,
-                        unreadable,
-                        (file, age) -> check(file, age, statuses));
+                files(dataDir.resolve(CHECKS), now, unreadable, (file, age) -> check(file, age, statuses));
         return new ConsulAgentStateReader(services, checks, List.copyOf(unreadable));
     }
 
@@ -86,10 +72,8 @@ public record ConsulAgentStateReader(
             return read;
         }
         // Skip temporary files, which belong to incomplete writes.
-        try (DirectoryStream<Path> files =
-                Files.newDirectoryStream(
-                        directory,
-                        file -> Files.isRegularFile(file) && !file.toString().endsWith(".tmp"))) {
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(
+                directory, file -> Files.isRegularFile(file) && !file.toString().endsWith(".tmp"))) {
             for (Path file : files) {
                 try {
                     JsonNode json = Json.tree(Files.readAllBytes(file));
@@ -110,8 +94,7 @@ public record ConsulAgentStateReader(
 
     /** Consul also gives the checks of maintenance mode the source of a configuration file. */
     private static boolean isFromConfigFile(JsonNode file) {
-        return text(file, "Source").equals("local")
-                && !HealthCheck.isMaintenance(text(file.path("Check"), "CheckID"));
+        return text(file, "Source").equals("local") && !HealthCheck.isMaintenance(text(file.path("Check"), "CheckID"));
     }
 
     private static ObjectNode service(JsonNode file) {
@@ -121,8 +104,7 @@ public record ConsulAgentStateReader(
             throw new IllegalArgumentException("the service has no name");
         }
         if (!text(service, "Kind").isEmpty()) {
-            throw new IllegalArgumentException(
-                    "service mesh proxies and gateways are not supported");
+            throw new IllegalArgumentException("service mesh proxies and gateways are not supported");
         }
         ObjectNode body = service.deepCopy();
         body.retain(

@@ -21,8 +21,8 @@ import org.apache.commons.compress.archivers.tar.TarConstants;
 import registry.common.util.Sha256;
 
 /**
- * An archive from {@code consul snapshot save}: a gzipped tar file of {@code meta.json}, {@code
- * state.bin} and {@code SHA256SUMS}.
+ * An archive from {@code consul snapshot save}: a gzipped tar file of {@code meta.json}, {@code state.bin} and
+ * {@code SHA256SUMS}.
  */
 record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements ConsulState {
     static final String META = "meta.json";
@@ -32,8 +32,8 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
     private static final int MAX_SMALL_FILE_BYTES = 1 << 20;
 
     /**
-     * Returns whether the file is a gzipped tar file. This check distinguishes Consul's snapshots
-     * from the registry's own snapshots, which use a different format.
+     * Returns whether the file is a gzipped tar file. This check distinguishes Consul's snapshots from the registry's
+     * own snapshots, which use a different format.
      */
     static boolean isArchive(Path file) throws IOException {
         try (InputStream in = unzip(file)) {
@@ -57,14 +57,11 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
                     MessageDigest digest = Sha256.newDigest();
                     var content = new DigestInputStream(tar, digest);
                     switch (name) {
-                        case META, SUMS ->
-                                smallFiles.put(name, readSmallFile(content, name, entry.getSize()));
-                        case STATE ->
-                                stateBytes = content.transferTo(OutputStream.nullOutputStream());
+                        case META, SUMS -> smallFiles.put(name, readSmallFile(content, name, entry.getSize()));
+                        case STATE -> stateBytes = content.transferTo(OutputStream.nullOutputStream());
                         default ->
-                                throw new IOException(
-                                        "not a Consul snapshot: unexpected file \"%s\" in the archive"
-                                                .formatted(name));
+                            throw new IOException(
+                                    "not a Consul snapshot: unexpected file \"%s\" in the archive".formatted(name));
                     }
                     sums.put(name, HexFormat.of().formatHex(digest.digest()));
                 }
@@ -90,22 +87,18 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
         return value;
     }
 
-    private static byte[] readSmallFile(InputStream content, String name, long size)
-            throws IOException {
+    private static byte[] readSmallFile(InputStream content, String name, long size) throws IOException {
         if (size > MAX_SMALL_FILE_BYTES) {
-            throw new IOException(
-                    "not a Consul snapshot: %s is %d bytes, but the limit is %d"
-                            .formatted(name, size, MAX_SMALL_FILE_BYTES));
+            throw new IOException("not a Consul snapshot: %s is %d bytes, but the limit is %d"
+                    .formatted(name, size, MAX_SMALL_FILE_BYTES));
         }
         return content.readAllBytes();
     }
 
     /**
-     * Compares the computed checksums with those in {@code SHA256SUMS}, which has one {@code HEX
-     * NAME} line per file.
+     * Compares the computed checksums with those in {@code SHA256SUMS}, which has one {@code HEX NAME} line per file.
      */
-    private static void verifyChecksums(String expected, Map<String, String> sums)
-            throws IOException {
+    private static void verifyChecksums(String expected, Map<String, String> sums) throws IOException {
         Map<String, String> listed = new HashMap<>();
         expected.lines()
                 .map(line -> line.strip().split("\\s+", 2))
@@ -114,8 +107,7 @@ record ConsulArchive(Path file, SnapshotMeta meta, long bytes) implements Consul
         for (String name : new String[] {META, STATE}) {
             if (!required(sums, name).equalsIgnoreCase(listed.get(name))) {
                 throw new IOException(
-                        "the Consul snapshot is corrupt: the checksum of %s does not match"
-                                .formatted(name));
+                        "the Consul snapshot is corrupt: the checksum of %s does not match".formatted(name));
             }
         }
     }

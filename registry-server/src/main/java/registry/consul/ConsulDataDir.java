@@ -22,11 +22,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The data directory of a stopped Consul server: its newest valid snapshot and the log entries
- * after it. This class never modifies the directory.
+ * The data directory of a stopped Consul server: its newest valid snapshot and the log entries after it. This class
+ * never modifies the directory.
  */
-record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta meta)
-        implements ConsulState {
+record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta meta) implements ConsulState {
     private static final Logger log = LoggerFactory.getLogger(ConsulDataDir.class);
 
     private record Snapshot(Path directory, SnapshotMeta meta) {}
@@ -34,14 +33,12 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
     /** Returns whether the directory contains the Raft state of a Consul server. */
     static boolean isServerDataDir(Path directory) {
         Path raft = directory.resolve("raft");
-        return Stream.of("raft.db", "snapshots", "wal")
-                .anyMatch(name -> Files.exists(raft.resolve(name)));
+        return Stream.of("raft.db", "snapshots", "wal").anyMatch(name -> Files.exists(raft.resolve(name)));
     }
 
     /**
-     * Opens the data directory. In the result, {@code meta} has the index and term of the last log
-     * entry. If the log has no entry after the snapshot, {@code meta} has the index and term of the
-     * snapshot.
+     * Opens the data directory. In the result, {@code meta} has the index and term of the last log entry. If the log
+     * has no entry after the snapshot, {@code meta} has the index and term of the snapshot.
      *
      * @throws IOException if the log is missing, unreadable or in an unsupported format
      */
@@ -61,9 +58,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         SnapshotMeta meta = snapshot == null ? SnapshotMeta.NONE : snapshot.meta;
         RaftEntry last = lastEntry(logFile);
         if (last != null && last.index() > meta.index()) {
-            meta =
-                    new SnapshotMeta(
-                            1, meta.id(), last.index(), last.term(), meta.servers(), meta.json());
+            meta = new SnapshotMeta(1, meta.id(), last.index(), last.term(), meta.servers(), meta.json());
         }
         return new ConsulDataDir(logFile, snapshot, meta);
     }
@@ -71,12 +66,10 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
     private static @Nullable RaftEntry lastEntry(Path logFile) throws IOException {
         try (var db = BoltFile.open(logFile)) {
             var last = new ByteArrayOutputStream();
-            db.forEach(
-                    "logs",
-                    (key, value) -> {
-                        last.reset();
-                        last.writeBytes(value);
-                    });
+            db.forEach("logs", (key, value) -> {
+                last.reset();
+                last.writeBytes(value);
+            });
             return last.size() == 0 ? null : RaftEntry.of(last.toByteArray());
         }
     }
@@ -135,42 +128,36 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         var next = new long[] {snapshot == null ? 1 : snapshot.meta.index() + 1};
         Map<Long, ByteArrayOutputStream> partialCommands = new HashMap<>();
         try (var db = BoltFile.open(logFile)) {
-            db.forEach(
-                    "logs",
-                    (key, value) -> {
-                        if (key.length != Long.BYTES) {
-                            throw new IOException(
-                                    "Consul's Raft log is corrupt: an entry has an invalid index");
-                        }
-                        long index = ByteBuffer.wrap(key).getLong();
-                        if (index < next[0]) {
-                            return;
-                        }
-                        if (index > next[0]) {
-                            throw new IOException(
-                                    "entries %d to %d of Consul's Raft log are missing"
-                                            .formatted(next[0], index - 1));
-                        }
-                        next[0]++;
-                        RaftEntry entry = RaftEntry.of(value);
-                        if (entry.type() == RaftEntry.COMMAND && entry.data().length > 0) {
-                            command(entry, partialCommands, commands);
-                        }
-                    });
+            db.forEach("logs", (key, value) -> {
+                if (key.length != Long.BYTES) {
+                    throw new IOException("Consul's Raft log is corrupt: an entry has an invalid index");
+                }
+                long index = ByteBuffer.wrap(key).getLong();
+                if (index < next[0]) {
+                    return;
+                }
+                if (index > next[0]) {
+                    throw new IOException(
+                            "entries %d to %d of Consul's Raft log are missing".formatted(next[0], index - 1));
+                }
+                next[0]++;
+                RaftEntry entry = RaftEntry.of(value);
+                if (entry.type() == RaftEntry.COMMAND && entry.data().length > 0) {
+                    command(entry, partialCommands, commands);
+                }
+            });
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
     }
 
     /**
-     * Passes the command in {@code entry} to {@code commands}. If the command is split across
-     * several log entries, its chunks are buffered in {@code partialCommands} until the last one
-     * has been read. A command whose first chunk is missing is skipped.
+     * Passes the command in {@code entry} to {@code commands}. If the command is split across several log entries, its
+     * chunks are buffered in {@code partialCommands} until the last one has been read. A command whose first chunk is
+     * missing is skipped.
      */
     private static void command(
-            RaftEntry entry,
-            Map<Long, ByteArrayOutputStream> partialCommands,
-            IOBiConsumer<Long, byte[]> commands)
+            RaftEntry entry, Map<Long, ByteArrayOutputStream> partialCommands, IOBiConsumer<Long, byte[]> commands)
             throws IOException {
         RaftEntry.Chunk chunk = entry.chunk();
         if (chunk == null) {

@@ -41,11 +41,11 @@ public final class ConsulExport {
     private ConsulExport() {}
 
     /**
-     * Reads a registry snapshot from {@code archive}, and writes it to {@code target} in the format
-     * of {@code consul snapshot save}.
+     * Reads a registry snapshot from {@code archive}, and writes it to {@code target} in the format of {@code consul
+     * snapshot save}.
      *
-     * @return a warning for each entry of service metadata that was omitted, because Consul would
-     *     reject the entire snapshot
+     * @return a warning for each entry of service metadata that was omitted, because Consul would reject the entire
+     *     snapshot
      */
     public static List<String> write(InputStream archive, Path target) throws IOException {
         SnapshotArchive.Saved saved = SnapshotArchive.read(archive, Fsm.TABLES);
@@ -53,21 +53,17 @@ public final class ConsulExport {
         try {
             MessageDigest digest = Sha256.newDigest();
             try (OutputStream out =
-                    new DigestOutputStream(
-                            new BufferedOutputStream(PrivateFiles.create(rows), 1 << 16), digest)) {
+                    new DigestOutputStream(new BufferedOutputStream(PrivateFiles.create(rows), 1 << 16), digest)) {
                 writeState(saved.state(), out);
             }
             byte[] meta = Json.write(meta(saved.info(), Files.size(rows)));
-            String sums =
-                    "%s  %s\n%s  %s\n"
-                            .formatted(
-                                    hex(Sha256.newDigest().digest(meta)),
-                                    ConsulArchive.META,
-                                    hex(digest.digest()),
-                                    ConsulArchive.STATE);
-            try (var tar =
-                    new TarArchiveOutputStream(
-                            new GZIPOutputStream(PrivateFiles.create(target), 1 << 16))) {
+            String sums = "%s  %s\n%s  %s\n"
+                    .formatted(
+                            hex(Sha256.newDigest().digest(meta)),
+                            ConsulArchive.META,
+                            hex(digest.digest()),
+                            ConsulArchive.STATE);
+            try (var tar = new TarArchiveOutputStream(new GZIPOutputStream(PrivateFiles.create(target), 1 << 16))) {
                 // The ustar header cannot express a size of 8 GiB or more.
                 tar.setBigNumberMode(TarArchiveOutputStream.BIGNUMBER_POSIX);
                 add(tar, ConsulArchive.META, meta);
@@ -80,20 +76,14 @@ public final class ConsulExport {
             Files.deleteIfExists(rows);
         }
         return saved.state().table(CatalogTable.INSTANCES).rows().values().stream()
-                .flatMap(instance ->
-                        SnapshotExporter.unsupportedMetaKeys(instance.service()).stream()
-                                .map(key ->
-                                        ("omitted the metadata \"%s\" of service %s on node %s: Consul accepts "
-                                                        + "neither values over 512 bytes nor keys with dots")
-                                                .formatted(
-                                                        key,
-                                                        instance.service().id(),
-                                                        instance.node())))
+                .flatMap(instance -> SnapshotExporter.unsupportedMetaKeys(instance.service()).stream()
+                        .map(key -> ("omitted the metadata \"%s\" of service %s on node %s: Consul accepts "
+                                        + "neither values over 512 bytes nor keys with dots")
+                                .formatted(key, instance.service().id(), instance.node())))
                 .toList();
     }
 
-    private static void add(TarArchiveOutputStream tar, String name, byte[] content)
-            throws IOException {
+    private static void add(TarArchiveOutputStream tar, String name, byte[] content) throws IOException {
         tar.putArchiveEntry(entry(name, content.length));
         tar.write(content);
         tar.closeArchiveEntry();
@@ -114,34 +104,32 @@ public final class ConsulExport {
     }
 
     /**
-     * Returns the content of meta.json. It lists no servers, because a restore keeps the target
-     * cluster's Raft configuration.
+     * Returns the content of meta.json. It lists no servers, because a restore keeps the target cluster's Raft
+     * configuration.
      */
     private static JsonNode meta(ArchiveInfo info, long size) {
-        var meta =
-                JsonNodeFactory.instance
-                        .objectNode()
-                        .put("Version", VERSION)
-                        .put("ID", info.id())
-                        .put("Index", info.index())
-                        .put("Term", info.term())
-                        .put("Peers", new byte[] {(byte) 0x90});
+        var meta = JsonNodeFactory.instance
+                .objectNode()
+                .put("Version", VERSION)
+                .put("ID", info.id())
+                .put("Index", info.index())
+                .put("Term", info.term())
+                .put("Peers", new byte[] {(byte) 0x90});
         meta.putObject("Configuration").putArray("Servers");
         return meta.put("ConfigurationIndex", 0).put("Size", size);
     }
 
     /**
-     * Converts a registry snapshot to Consul's rows, and passes the header and each row to {@code
-     * lines}. The output has the same format as the output of {@link ConsulState#decode}.
+     * Converts a registry snapshot to Consul's rows, and passes the header and each row to {@code lines}. The output
+     * has the same format as the output of {@link ConsulState#decode}.
      */
     public static void decode(InputStream archive, Consumer<JsonNode> lines) throws IOException {
         SnapshotArchive.Saved saved = SnapshotArchive.read(archive, Fsm.TABLES);
         lines.accept(ConsulState.line("SnapshotHeader", meta(saved.info(), 0)));
-        IOBiConsumer<MessageType, Object> sink =
-                (type, value) -> {
-                    String title = MessageType.title(type.ordinal());
-                    lines.accept(ConsulState.line(title, Json.mapper().valueToTree(value)));
-                };
+        IOBiConsumer<MessageType, Object> sink = (type, value) -> {
+            String title = MessageType.title(type.ordinal());
+            lines.accept(ConsulState.line(title, Json.mapper().valueToTree(value)));
+        };
         new SnapshotExporter(saved.state(), false, sink).write();
     }
 
@@ -150,18 +138,17 @@ public final class ConsulExport {
         MessagePacker out =
                 new MessagePack.PackerConfig().withStr8FormatSupport(false).newPacker(stream);
         pack(out, Map.of("LastIndex", state.index()));
-        IOBiConsumer<MessageType, Object> sink =
-                (type, value) -> {
-                    out.packInt(type.ordinal());
-                    pack(out, value);
-                };
+        IOBiConsumer<MessageType, Object> sink = (type, value) -> {
+            out.packInt(type.ordinal());
+            pack(out, value);
+        };
         new SnapshotExporter(state, true, sink).write();
         out.flush();
     }
 
     /**
-     * Packs an integer beyond 64 bits as a double, which is how Consul stores the numbers of
-     * free-form JSON. The double is finite, because Consul could not encode it as JSON otherwise.
+     * Packs an integer beyond 64 bits as a double, which is how Consul stores the numbers of free-form JSON. The double
+     * is finite, because Consul could not encode it as JSON otherwise.
      */
     private static void packInteger(MessagePacker out, BigInteger number) throws IOException {
         if (number.bitLength() <= (number.signum() < 0 ? Long.SIZE - 1 : Long.SIZE)) {

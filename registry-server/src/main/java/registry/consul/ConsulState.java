@@ -34,10 +34,7 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
 
-/**
- * The state of a Consul cluster, read from a snapshot archive or from the data directory of a
- * stopped server.
- */
+/** The state of a Consul cluster, read from a snapshot archive or from the data directory of a stopped server. */
 public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     SnapshotMeta meta();
 
@@ -53,19 +50,15 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
      */
     default void log(IOBiConsumer<Long, byte[]> commands) throws IOException {}
 
-    /**
-     * Returns whether the path is a Consul snapshot archive or a Consul server's data directory.
-     */
+    /** Returns whether the path is a Consul snapshot archive or a Consul server's data directory. */
     static boolean isAt(Path path) throws IOException {
-        return Files.isDirectory(path)
-                ? ConsulDataDir.isServerDataDir(path)
-                : ConsulArchive.isArchive(path);
+        return Files.isDirectory(path) ? ConsulDataDir.isServerDataDir(path) : ConsulArchive.isArchive(path);
     }
 
     /**
-     * Opens a Consul snapshot archive or data directory, and verifies the snapshot's checksums. In
-     * a data directory, snapshots with a wrong checksum are skipped. Use {@link #isAt} first to
-     * check that the path is an archive or a data directory.
+     * Opens a Consul snapshot archive or data directory, and verifies the snapshot's checksums. In a data directory,
+     * snapshots with a wrong checksum are skipped. Use {@link #isAt} first to check that the path is an archive or a
+     * data directory.
      *
      * @throws IOException if the data is corrupt or in an unsupported format
      */
@@ -74,8 +67,8 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     }
 
     /**
-     * Returns the row count and the total size in bytes for each row type. If the Raft log has
-     * commands after the snapshot, one additional element gives their count and total size.
+     * Returns the row count and the total size in bytes for each row type. If the Raft log has commands after the
+     * snapshot, one additional element gives their count and total size.
      */
     default List<StateCodec.Size> sizes() throws IOException {
         var sizes = new TreeMap<String, StateCodec.Size>();
@@ -110,7 +103,8 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
             }
         });
         var names = new TreeMap<String, SortedSet<String>>();
-        for (Instance instance : replay.state().table(CatalogTable.INSTANCES).rows().values()) {
+        for (Instance instance :
+                replay.state().table(CatalogTable.INSTANCES).rows().values()) {
             NodeService service = instance.service();
             if (!service.kind().isEmpty()) {
                 names.computeIfAbsent(service.kind(), _ -> new TreeSet<>()).add(service.service());
@@ -120,8 +114,8 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     }
 
     /**
-     * Decodes the snapshot to JSON, and calls {@code lines} once for the header and once for each
-     * row. Each JSON object has the form {@code {"Type":…,"Data":…}}.
+     * Decodes the snapshot to JSON, and calls {@code lines} once for the header and once for each row. Each JSON object
+     * has the form {@code {"Type":…,"Data":…}}.
      */
     default void decode(Consumer<JsonNode> lines) throws IOException {
         lines.accept(line("SnapshotHeader", meta().json()));
@@ -139,8 +133,8 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     }
 
     /**
-     * Converts the data to the registry's state. Unsupported data is skipped and counted in the
-     * report. Consul's internal data is skipped without being counted.
+     * Converts the data to the registry's state. Unsupported data is skipped and counted in the report. Consul's
+     * internal data is skipped without being counted.
      *
      * @param datacenter the datacenter to assign to nodes that have no datacenter
      * @throws IOException if the data is unreadable or too large for the heap
@@ -152,9 +146,7 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
         var imported = new SnapshotImporter(Math.max(1, meta.index()), datacenter, skipped);
         rows((type, value, bytes) -> imported.add(type, value));
         State start = imported.state();
-        var replay =
-                new RaftLogReplayer(
-                        Fsm.after(start, start.index(), start.time(), imported.tokens()), skipped);
+        var replay = new RaftLogReplayer(Fsm.after(start, start.index(), start.time(), imported.tokens()), skipped);
         log(replay);
         State state = replay.state();
         Set<String> agents = new HashSet<>();
@@ -180,23 +172,19 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
                         FeatureLevels.usedByRows(state),
                         state.tables(),
                         indexes),
-                new ImportReport(
-                        countImported(state, agents.size()),
-                        skipped,
-                        AclImporter.unreadablePolicies(state)));
+                new ImportReport(countImported(state, agents.size()), skipped, AclImporter.unreadablePolicies(state)));
     }
 
     /**
-     * Throws an {@code IOException} if the state is larger than half of the heap. Importing such a
-     * state could exhaust the heap, which would terminate the process.
+     * Throws an {@code IOException} if the state is larger than half of the heap. Importing such a state could exhaust
+     * the heap, which would terminate the process.
      */
     static void requireEnoughHeap(long bytes, long heap) throws IOException {
         if (bytes > heap / 2) {
-            throw new IOException(
-                    ("not enough memory to import the Consul state: the state is %d MiB and "
-                                    + "the heap is %d MiB; restart the servers and this agent with "
-                                    + "REGISTRY_HEAP=%dm")
-                            .formatted(bytes >> 20, heap >> 20, (3 * bytes) >> 20));
+            throw new IOException(("not enough memory to import the Consul state: the state is %d MiB and "
+                            + "the heap is %d MiB; restart the servers and this agent with "
+                            + "REGISTRY_HEAP=%dm")
+                    .formatted(bytes >> 20, heap >> 20, (3 * bytes) >> 20));
         }
     }
 

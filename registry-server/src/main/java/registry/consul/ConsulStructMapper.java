@@ -20,8 +20,7 @@ final class ConsulStructMapper {
     /**
      * Converts the JSON form of a Go struct to an instance of {@code type}.
      *
-     * @throws JsonProcessingException if the value is missing or cannot be converted to {@code
-     *     type}
+     * @throws JsonProcessingException if the value is missing or cannot be converted to {@code type}
      */
     static <T> T record(JsonNode value, Class<T> type) throws JsonProcessingException {
         for (JsonNode definition : value.findValues("Definition")) {
@@ -51,25 +50,21 @@ final class ConsulStructMapper {
     }
 
     /**
-     * Converts a session. Before Consul 1.7, its checks were in {@code Checks} instead of {@code
-     * NodeChecks}. Later versions can use both fields.
+     * Converts a session. Before Consul 1.7, its checks were in {@code Checks} instead of {@code NodeChecks}. Later
+     * versions can use both fields.
      */
     static Session session(JsonNode row) throws JsonProcessingException {
         if (!row.path("Checks").isEmpty()) {
-            List<JsonNode> checks =
-                    Stream.of("Checks", "NodeChecks")
-                            .flatMap(field -> row.path(field).valueStream())
-                            .distinct()
-                            .toList();
+            List<JsonNode> checks = Stream.of("Checks", "NodeChecks")
+                    .flatMap(field -> row.path(field).valueStream())
+                    .distinct()
+                    .toList();
             ((ObjectNode) row).putArray("NodeChecks").addAll(checks);
         }
         return record(row, Session.class);
     }
 
-    /**
-     * Returns the number of milliseconds that the session lasts without a renewal, or 0 if it has
-     * no valid TTL.
-     */
+    /** Returns the number of milliseconds that the session lasts without a renewal, or 0 if it has no valid TTL. */
     static long graceMillis(Session session) {
         try {
             return session.ttl().isEmpty()

@@ -3,10 +3,7 @@ package registry.consul;
 import java.io.IOException;
 import java.io.InputStream;
 
-/**
- * The checksum of Consul's Raft snapshots: CRC-64 with the reversed ECMA-182 polynomial, as in Go's
- * hash/crc64.
- */
+/** The checksum of Consul's Raft snapshots: CRC-64 with the reversed ECMA-182 polynomial, as in Go's hash/crc64. */
 final class Crc64 {
     private static final long POLYNOMIAL = 0xC96C5795D7870F42L;
     private static final long[] TABLE = new long[256];

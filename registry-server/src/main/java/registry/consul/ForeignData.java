@@ -6,13 +6,12 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The data of cluster peers and of non-default namespaces and partitions. An import skips it,
- * because its names can collide with those of the cluster's own data.
+ * The data of cluster peers and of non-default namespaces and partitions. An import skips it, because its names can
+ * collide with those of the cluster's own data.
  */
 final class ForeignData {
     /** The fields in which a row, a command or a transaction step holds its object. */
-    private static final List<String> OBJECTS =
-            List.of("Check", "DirEnt", "KV", "Node", "Query", "Service", "Session");
+    private static final List<String> OBJECTS = List.of("Check", "DirEnt", "KV", "Node", "Query", "Service", "Session");
 
     /** The fields in which a command holds a batch of objects or steps. */
     private static final List<String> BATCHES =
@@ -24,8 +23,7 @@ final class ForeignData {
     static boolean skip(JsonNode value, Map<String, Integer> skipped) {
         boolean isForeign = isForeign(value);
         if (isForeign) {
-            ImportReport.count(
-                    skipped, "rows from cluster peers or non-default namespaces or partitions");
+            ImportReport.count(skipped, "rows from cluster peers or non-default namespaces or partitions");
         }
         return isForeign;
     }

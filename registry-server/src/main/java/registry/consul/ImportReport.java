@@ -12,14 +12,10 @@ import java.util.stream.Collectors;
  * @param unreadablePolicies a message for each imported ACL policy whose rules cannot be read
  */
 public record ImportReport(
-        Map<String, Integer> imported,
-        Map<String, Integer> skipped,
-        List<String> unreadablePolicies) {
+        Map<String, Integer> imported, Map<String, Integer> skipped, List<String> unreadablePolicies) {
     /** Returns the {@link #summary}, followed by a line for each warning. */
     public String text() {
-        return warnings().stream()
-                .map("\nWarning: "::concat)
-                .collect(Collectors.joining("", summary(), ""));
+        return warnings().stream().map("\nWarning: "::concat).collect(Collectors.joining("", summary(), ""));
     }
 
     /** Returns the problems that an operator must fix after the import. */
@@ -30,8 +26,8 @@ public record ImportReport(
     }
 
     /**
-     * Returns a line that counts the imported objects. If any objects were skipped, a second line
-     * counts the skipped objects.
+     * Returns a line that counts the imported objects. If any objects were skipped, a second line counts the skipped
+     * objects.
      */
     public String summary() {
         String text = "Imported from Consul: " + list(imported);

@@ -4,9 +4,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The type of a row in a Consul snapshot, or of a command in Consul's Raft log. The ordinal of a
- * constant is the type byte that precedes the row or command. The title of a constant is the name
- * that {@code consul snapshot inspect} prints for the type.
+ * The type of a row in a Consul snapshot, or of a command in Consul's Raft log. The ordinal of a constant is the type
+ * byte that precedes the row or command. The title of a constant is the name that {@code consul snapshot inspect}
+ * prints for the type.
  */
 enum MessageType {
     REGISTER("Register"),
@@ -52,8 +52,8 @@ enum MessageType {
     /**
      * Creates a message type.
      *
-     * @param rows the label under which the import report counts skipped rows of this type. Pass an
-     *     empty string for Consul's internal rows, which the report does not mention.
+     * @param rows the label under which the import report counts skipped rows of this type. Pass an empty string for
+     *     Consul's internal rows, which the report does not mention.
      */
     MessageType(String title, String rows) {
         this.title = title;
@@ -76,8 +76,8 @@ enum MessageType {
     }
 
     /**
-     * Adds a skipped row or command to the counts in {@code skipped}. Types that are internal to
-     * Consul are not counted.
+     * Adds a skipped row or command to the counts in {@code skipped}. Types that are internal to Consul are not
+     * counted.
      */
     static void countSkipped(int number, Map<String, Integer> skipped) {
         MessageType type = of(number);

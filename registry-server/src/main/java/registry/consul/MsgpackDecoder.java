@@ -11,12 +11,11 @@ import org.msgpack.core.MessageFormat;
 import org.msgpack.core.MessageUnpacker;
 
 /**
- * A decoder that converts Consul's MessagePack to JSON trees. The trees have the same field names
- * as the HTTP API.
+ * A decoder that converts Consul's MessagePack to JSON trees. The trees have the same field names as the HTTP API.
  *
- * <p>Consul encodes strings and byte arrays in the same format, so the decoder has to infer the
- * type. The value of a KV entry is always decoded as a byte array. Other data is decoded as a
- * string if it is valid UTF-8, and as a byte array if it is not.
+ * <p>Consul encodes strings and byte arrays in the same format, so the decoder has to infer the type. The value of a KV
+ * entry is always decoded as a byte array. Other data is decoded as a string if it is valid UTF-8, and as a byte array
+ * if it is not.
  */
 final class MsgpackDecoder {
     private static final int MAX_DEPTH = 64;
@@ -28,18 +27,16 @@ final class MsgpackDecoder {
     /**
      * Reads the next value.
      *
-     * @param isKvEntry whether the value is a KV entry, whose {@code Value} field must be decoded
-     *     as a byte array. A nested field named {@code DirEnt} is always treated as a KV entry.
+     * @param isKvEntry whether the value is a KV entry, whose {@code Value} field must be decoded as a byte array. A
+     *     nested field named {@code DirEnt} is always treated as a KV entry.
      */
     static JsonNode read(MessageUnpacker in, boolean isKvEntry) throws IOException {
         return read(in, isKvEntry, 0);
     }
 
-    private static JsonNode read(MessageUnpacker in, boolean isKvEntry, int depth)
-            throws IOException {
+    private static JsonNode read(MessageUnpacker in, boolean isKvEntry, int depth) throws IOException {
         if (depth > MAX_DEPTH) {
-            throw new IOException(
-                    "a MessagePack value is nested more than " + MAX_DEPTH + " levels deep");
+            throw new IOException("a MessagePack value is nested more than " + MAX_DEPTH + " levels deep");
         }
         MessageFormat format = in.getNextFormat();
         return switch (format.getValueType()) {
@@ -49,9 +46,9 @@ final class MsgpackDecoder {
             }
             case BOOLEAN -> JSON.booleanNode(in.unpackBoolean());
             case INTEGER ->
-                    format == MessageFormat.UINT64
-                            ? JSON.numberNode(in.unpackBigInteger())
-                            : JSON.numberNode(in.unpackLong());
+                format == MessageFormat.UINT64
+                        ? JSON.numberNode(in.unpackBigInteger())
+                        : JSON.numberNode(in.unpackLong());
             case FLOAT -> JSON.numberNode(in.unpackDouble());
             case STRING, BINARY -> text(bytes(in));
             case ARRAY -> {
@@ -70,8 +67,8 @@ final class MsgpackDecoder {
     }
 
     /**
-     * Returns the content of a decoded byte array, which is a string if it happens to be valid
-     * UTF-8. The result is empty for a null or missing value.
+     * Returns the content of a decoded byte array, which is a string if it happens to be valid UTF-8. The result is
+     * empty for a null or missing value.
      */
     static byte[] bytesOf(JsonNode value) throws IOException {
         if (value.isTextual()) {
@@ -80,18 +77,12 @@ final class MsgpackDecoder {
         return value.isBinary() ? value.binaryValue() : new byte[0];
     }
 
-    private static ObjectNode map(MessageUnpacker in, boolean isKvEntry, int depth)
-            throws IOException {
+    private static ObjectNode map(MessageUnpacker in, boolean isKvEntry, int depth) throws IOException {
         ObjectNode map = JSON.objectNode();
         for (int remaining = in.unpackMapHeader(); remaining > 0; remaining--) {
             String name = new String(bytes(in), StandardCharsets.UTF_8);
-            boolean value =
-                    isKvEntry && name.equals("Value") && in.getNextFormat() != MessageFormat.NIL;
-            map.set(
-                    name,
-                    value
-                            ? JSON.binaryNode(bytes(in))
-                            : read(in, name.equals("DirEnt"), depth + 1));
+            boolean value = isKvEntry && name.equals("Value") && in.getNextFormat() != MessageFormat.NIL;
+            map.set(name, value ? JSON.binaryNode(bytes(in)) : read(in, name.equals("DirEnt"), depth + 1));
         }
         return map;
     }
@@ -109,9 +100,7 @@ final class MsgpackDecoder {
 
     private static JsonNode text(byte[] bytes) {
         String text = new String(bytes, StandardCharsets.UTF_8);
-        boolean replaced =
-                text.indexOf('\uFFFD') >= 0
-                        && !Arrays.equals(text.getBytes(StandardCharsets.UTF_8), bytes);
+        boolean replaced = text.indexOf('\uFFFD') >= 0 && !Arrays.equals(text.getBytes(StandardCharsets.UTF_8), bytes);
         return replaced ? JSON.binaryNode(bytes) : JSON.textNode(text);
     }
 }

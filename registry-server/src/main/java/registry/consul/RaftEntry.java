@@ -11,24 +11,27 @@ import org.msgpack.core.MessagePackException;
  * An entry of Consul's Raft log.
  *
  * @param type 0 for a command; the other types are internal to Raft
- * @param chunk which part of a large command this entry contains, or null if the entry contains a
- *     whole command
+ * @param chunk which part of a large command this entry contains, or null if the entry contains a whole command
  */
-record RaftEntry(long index, long term, int type, byte[] data, @Nullable Chunk chunk) {
+record RaftEntry(
+        long index,
+        long term,
+        int type,
+        byte[] data,
+        @Nullable Chunk chunk) {
     static final int COMMAND = 0;
 
     /**
-     * The position of a chunk within its command. Consul splits a command that is larger than 512
-     * KiB into chunks, and stores each chunk in its own log entry.
+     * The position of a chunk within its command. Consul splits a command that is larger than 512 KiB into chunks, and
+     * stores each chunk in its own log entry.
      *
      * @param command the ID that all chunks of the command share
      * @param part the zero-based number of this chunk
      */
     record Chunk(long command, long part, long parts) {
         /**
-         * Parses the {@code Extensions} field of a log entry. The field contains a protobuf message
-         * whose first three fields are the command ID, this chunk's sequence number and the total
-         * number of chunks.
+         * Parses the {@code Extensions} field of a log entry. The field contains a protobuf message whose first three
+         * fields are the command ID, this chunk's sequence number and the total number of chunks.
          */
         static Chunk of(byte[] extensions) throws IOException {
             var in = CodedInputStream.newInstance(extensions);

@@ -42,8 +42,8 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     private static final int IGNORE_UNKNOWN_TYPE_FLAG = 0x80;
 
     /**
-     * The simulated time between two commands. It is longer than the maximum lock-delay, so a
-     * lock-delay cannot make the replay reject a lock that Consul granted.
+     * The simulated time between two commands. It is longer than the maximum lock-delay, so a lock-delay cannot make
+     * the replay reject a lock that Consul granted.
      */
     private static final long STEP_MILLIS = 61_000;
 
@@ -64,8 +64,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
         int type = Byte.toUnsignedInt(command[0]) & ~IGNORE_UNKNOWN_TYPE_FLAG;
         try {
             JsonNode request =
-                    MsgpackDecoder.read(
-                            MessagePack.newDefaultUnpacker(command, 1, command.length - 1), false);
+                    MsgpackDecoder.read(MessagePack.newDefaultUnpacker(command, 1, command.length - 1), false);
             if (ForeignData.skip(request, skipped)) {
                 return;
             }
@@ -76,26 +75,22 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
                 apply(index, op);
             }
         } catch (JsonProcessingException e) {
-            ImportReport.count(
-                    skipped,
-                    "commands of type " + MessageType.title(type) + " that could not be parsed");
+            ImportReport.count(skipped, "commands of type " + MessageType.title(type) + " that could not be parsed");
         } catch (MessagePackException | IllegalArgumentException | ClassCastException e) {
             // The command is not MessagePack, has an unknown verb, or has a scalar in place of a
             // map.
-            throw new IOException(
-                    "failed to parse command " + index + " of Consul's Raft log: " + e, e);
+            throw new IOException("failed to parse command " + index + " of Consul's Raft log: " + e, e);
         }
     }
 
     /**
-     * Removes the tokens that fail the check-and-set with which Consul's leader upgrades legacy
-     * tokens. They were updated or deleted after the leader had read them.
+     * Removes the tokens that fail the check-and-set with which Consul's leader upgrades legacy tokens. They were
+     * updated or deleted after the leader had read them.
      */
     private void removeStaleUpgrades(JsonNode request) {
-        if (request.path("CAS").booleanValue()
-                && request.path("Tokens") instanceof ArrayNode tokens) {
-            tokens.removeIf(token ->
-                    legacyWrites.getOrDefault(token.path("SecretID").asText(), 0L)
+        if (request.path("CAS").booleanValue() && request.path("Tokens") instanceof ArrayNode tokens) {
+            tokens.removeIf(
+                    token -> legacyWrites.getOrDefault(token.path("SecretID").asText(), 0L)
                             > token.path("ModifyIndex").longValue());
         }
     }
@@ -103,27 +98,20 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     private void apply(long index, Op<?> op) {
         state = Fsm.after(state, index, state.time() + STEP_MILLIS, op);
         if (KvTable.hasPendingDelays(state)) {
-            state =
-                    Fsm.after(
-                            state,
-                            index,
-                            state.time(),
-                            new KvOp.StartLockDelays(index, state.time()));
+            state = Fsm.after(state, index, state.time(), new KvOp.StartLockDelays(index, state.time()));
         }
     }
 
     /**
-     * Finishes the replay and returns the final state. This method restarts session TTLs, deletes
-     * expired tokens, schedules the expiry of the remaining tokens, and deletes binding rules whose
-     * auth method does not exist.
+     * Finishes the replay and returns the final state. This method restarts session TTLs, deletes expired tokens,
+     * schedules the expiry of the remaining tokens, and deletes binding rules whose auth method does not exist.
      */
     State state() {
         // Use a single command, because a further one would bring each deadline STEP_MILLIS closer.
-        List<Op<?>> steps =
-                List.of(
-                        new SessionOp.ResetTtls(0),
-                        AclImporter.restartExpiry(Instant.now()),
-                        AuthMethodImporter.deleteOrphanedRules());
+        List<Op<?>> steps = List.of(
+                new SessionOp.ResetTtls(0),
+                AclImporter.restartExpiry(Instant.now()),
+                AuthMethodImporter.deleteOrphanedRules());
         apply(state.index() + 1, AclImporter.all(steps));
         return state;
     }
@@ -132,8 +120,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
         return switch (MessageType.of(type)) {
             case REGISTER -> register(ConsulStructMapper.registration(request));
             case DEREGISTER ->
-                    new CatalogOp.Deregister(
-                            ConsulStructMapper.record(request, CatalogDeregistration.class));
+                new CatalogOp.Deregister(ConsulStructMapper.record(request, CatalogDeregistration.class));
             case KVS -> kvOp(write(request));
             case SESSION -> session(request);
             case PREPARED_QUERY -> query(request);
@@ -152,10 +139,8 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
                     ACL_ROLE,
                     ACL_ROLE_DELETE,
                     ACL_AUTH_METHOD_DELETE,
-                    ACL_BINDING_RULE_DELETE ->
-                    AclImporter.command(MessageType.of(type), request);
-            case ACL_AUTH_METHOD ->
-                    AuthMethodImporter.methods(request.path("AuthMethods"), skipped);
+                    ACL_BINDING_RULE_DELETE -> AclImporter.command(MessageType.of(type), request);
+            case ACL_AUTH_METHOD -> AuthMethodImporter.methods(request.path("AuthMethods"), skipped);
             case ACL_BINDING_RULE -> AuthMethodImporter.rules(request.path("BindingRules"));
             case null, default -> {
                 MessageType.countSkipped(type, skipped);
@@ -165,8 +150,8 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     }
 
     /**
-     * Returns a registration that invalidates the sessions of a renamed node, as Consul does. Later
-     * commands may grant their locks to other sessions.
+     * Returns a registration that invalidates the sessions of a renamed node, as Consul does. Later commands may grant
+     * their locks to other sessions.
      */
     private static Op<?> register(CatalogRegistration registration) {
         return tx -> {
@@ -190,22 +175,15 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     }
 
     /**
-     * Resets a key's lock index, as Consul does in {@code set} and {@code cas}. That advances the
-     * ModifyIndex even if the value is unchanged, and a later check-and-set in the log expects it.
+     * Resets a key's lock index, as Consul does in {@code set} and {@code cas}. That advances the ModifyIndex even if
+     * the value is unchanged, and a later check-and-set in the log expects it.
      */
     private static void resetLockIndex(Tx tx, String key) {
         KvPair pair = KvTable.get(tx, key);
         if (pair != null && pair.lockIndex() != 0) {
             tx.put(
                     KvTable.PAIRS,
-                    new KvPair(
-                            0,
-                            key,
-                            pair.flags(),
-                            pair.value(),
-                            pair.session(),
-                            pair.createIndex(),
-                            tx.index()));
+                    new KvPair(0, key, pair.flags(), pair.value(), pair.session(), pair.createIndex(), tx.index()));
         }
     }
 
@@ -242,12 +220,11 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
         for (JsonNode each : request.path("Ops")) {
             // Consul's operation struct has one field per kind of operation. Remove the unused
             // fields, which are null or have no verb.
-            each.properties().removeIf(step -> step.getValue().path("Verb").asText().isEmpty());
+            each.properties()
+                    .removeIf(step -> step.getValue().path("Verb").asText().isEmpty());
             JsonNode kv = ((ObjectNode) each).remove("KV");
             steps.add(
-                    kv == null
-                            ? ConsulStructMapper.record(each, Txn.Op.class)
-                            : new Txn.Op(kv(kv), null, null, null));
+                    kv == null ? ConsulStructMapper.record(each, Txn.Op.class) : new Txn.Op(kv(kv), null, null, null));
         }
         return tx -> {
             if (new TxnOp(new Txn(steps)).apply(tx).results() != null) {

@@ -48,35 +48,31 @@ import registry.server.session.SessionTable;
 import registry.server.state.State;
 
 /**
- * Converts the registry's state to the rows of a Consul 1.9.8 snapshot. Each row is a tree of maps,
- * lists, strings, byte arrays, numbers and booleans. As in Consul's own snapshots, most unset
- * fields are written with their zero values instead of being omitted.
+ * Converts the registry's state to the rows of a Consul 1.9.8 snapshot. Each row is a tree of maps, lists, strings,
+ * byte arrays, numbers and booleans. As in Consul's own snapshots, most unset fields are written with their zero values
+ * instead of being omitted.
  *
  * @param isForConsul whether to omit the service metadata that Consul rejects
  */
 record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageType, Object> sink) {
     private static final String CONSUL = "consul";
 
-    private static final JsonNode PROXY =
-            Json.tree(
-                    """
+    private static final JsonNode PROXY = Json.tree("""
                     {"Config":null,"DestinationServiceID":"","DestinationServiceName":"",
                     "Expose":{"Checks":false,"Paths":null},"LocalServiceAddress":"",
                     "LocalServicePort":0,"MeshGateway":{"Mode":""},"Upstreams":null}
-                    """
-                            .getBytes(StandardCharsets.US_ASCII));
+                    """.getBytes(StandardCharsets.US_ASCII));
 
     /** The fields of a check definition that Consul 1.9 does not have. */
-    private static final Set<String> AFTER_1_9 =
-            Set.of(
-                    "DisableRedirects",
-                    "H2PING",
-                    "H2PingUseTLS",
-                    "OSService",
-                    "SessionName",
-                    "TCPUseTLS",
-                    "TLSServerName",
-                    "UDP");
+    private static final Set<String> AFTER_1_9 = Set.of(
+            "DisableRedirects",
+            "H2PING",
+            "H2PingUseTLS",
+            "OSService",
+            "SessionName",
+            "TCPUseTLS",
+            "TLSServerName",
+            "UDP");
 
     void write() throws IOException {
         for (Node node : state.table(CatalogTable.NODES).rows().values()) {
@@ -133,20 +129,17 @@ record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageTy
         return row;
     }
 
-    /**
-     * Converts a token or role. Templated policies are omitted, because Consul 1.9.8 does not
-     * support them.
-     */
-    private SortedMap<String, @Nullable Object> tokenOrRole(
-            Record object, AclGrants grants, String hash) {
+    /** Converts a token or role. Templated policies are omitted, because Consul 1.9.8 does not support them. */
+    private SortedMap<String, @Nullable Object> tokenOrRole(Record object, AclGrants grants, String hash) {
         SortedMap<String, @Nullable Object> row = fields(object);
         row.remove("Grants");
         row.put("Hash", Base64.getDecoder().decode(hash));
         row.put("Policies", links(object, "Policies"));
         row.put(
                 "NodeIdentities",
-                nullIfEmpty(
-                        grants.nodeIdentities().stream().map(SnapshotExporter::fields).toList()));
+                nullIfEmpty(grants.nodeIdentities().stream()
+                        .map(SnapshotExporter::fields)
+                        .toList()));
         List<Object> services = new ArrayList<>();
         for (var each : grants.serviceIdentities()) {
             var identity = fields(each);
@@ -166,21 +159,17 @@ record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageTy
     private void node(Node node) throws IOException {
         sink.accept(MessageType.REGISTER, registration(node, null, null));
         List<HealthCheck> checks = CatalogTable.checksOn(state, node.node());
-        boolean hasAgent =
-                checks.stream().anyMatch(row -> row.checkId().equals(HealthCheck.SERF_HEALTH));
+        boolean hasAgent = checks.stream().anyMatch(row -> row.checkId().equals(HealthCheck.SERF_HEALTH));
         for (Instance instance : CatalogTable.instancesOn(state, node.node())) {
             boolean byAgent = hasAgent && !instance.id().equals(CONSUL);
-            sink.accept(
-                    MessageType.REGISTER,
-                    registration(node, service(instance.service(), byAgent), null));
+            sink.accept(MessageType.REGISTER, registration(node, service(instance.service(), byAgent), null));
         }
         for (HealthCheck check : checks) {
             sink.accept(MessageType.REGISTER, registration(node, null, check(check)));
         }
     }
 
-    private static Object registration(
-            Node node, @Nullable Object service, @Nullable Object check) {
+    private static Object registration(Node node, @Nullable Object service, @Nullable Object check) {
         return row(
                 "Address", node.address(),
                 "Check", check,
@@ -200,9 +189,9 @@ record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageTy
     /**
      * Converts a service.
      *
-     * @param byAgent whether an agent registered the service. Consul agents always send a map of
-     *     tagged addresses. A service without tagged addresses is therefore exported with an empty
-     *     map if an agent registered it, and with null otherwise.
+     * @param byAgent whether an agent registered the service. Consul agents always send a map of tagged addresses. A
+     *     service without tagged addresses is therefore exported with an empty map if an agent registered it, and with
+     *     null otherwise.
      */
     private Object service(NodeService service, boolean byAgent) {
         SortedMap<String, @Nullable Object> row = fields(service);
@@ -223,8 +212,8 @@ record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageTy
     }
 
     /**
-     * Converts the service's proxy settings to Consul's proxy struct. Fields that the registration
-     * did not set get their zero values.
+     * Converts the service's proxy settings to Consul's proxy struct. Fields that the registration did not set get
+     * their zero values.
      */
     private static Object proxy(NodeService service) {
         ObjectNode proxy = PROXY.deepCopy();
@@ -237,8 +226,7 @@ record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageTy
     static List<String> unsupportedMetaKeys(NodeService service) {
         Map<String, String> meta = Objects.requireNonNullElse(service.meta(), Map.of());
         return meta.entrySet().stream()
-                .filter(pair ->
-                        !MetadataValidator.isAcceptedByConsul(pair.getKey(), pair.getValue()))
+                .filter(pair -> !MetadataValidator.isAcceptedByConsul(pair.getKey(), pair.getValue()))
                 .map(Map.Entry::getKey)
                 .toList();
     }
@@ -250,10 +238,8 @@ record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageTy
         SortedMap<String, @Nullable Object> definition = fields(check.definition());
         definition
                 .entrySet()
-                .removeIf(field ->
-                        AFTER_1_9.contains(field.getKey())
-                                && (Boolean.FALSE.equals(field.getValue())
-                                        || "".equals(field.getValue())));
+                .removeIf(field -> AFTER_1_9.contains(field.getKey())
+                        && (Boolean.FALSE.equals(field.getValue()) || "".equals(field.getValue())));
         row.put("Definition", definition);
         return row;
     }
@@ -278,9 +264,9 @@ record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageTy
     }
 
     /**
-     * Converts a record to the fields of the equivalent Go struct. Durations become nanoseconds,
-     * and null strings become empty strings. A null component with a {@code JsonInclude} annotation
-     * is left out, because Consul omits that field when it is empty.
+     * Converts a record to the fields of the equivalent Go struct. Durations become nanoseconds, and null strings
+     * become empty strings. A null component with a {@code JsonInclude} annotation is left out, because Consul omits
+     * that field when it is empty.
      */
     private static SortedMap<String, @Nullable Object> fields(Record record) {
         var row = new TreeMap<String, @Nullable Object>();
@@ -319,9 +305,8 @@ record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageTy
     }
 
     /**
-     * Writes Consul's last-modified indexes for tables and service names. Each one is set to the
-     * index of the whole state, which is never lower than the index of the table's or service's
-     * last change.
+     * Writes Consul's last-modified indexes for tables and service names. Each one is set to the index of the whole
+     * state, which is never lower than the index of the table's or service's last change.
      */
     private void indexes() throws IOException {
         Set<String> names = new TreeSet<>(List.of("checks", "coordinates", "kvs", "nodes"));

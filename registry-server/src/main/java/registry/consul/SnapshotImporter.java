@@ -63,25 +63,18 @@ final class SnapshotImporter {
                 case SESSION -> session(row);
                 case TOMBSTONE -> {
                     KvPair tombstone = ConsulStructMapper.pair(row);
-                    state.put(
-                            KvTable.TOMBSTONES,
-                            new Tombstone(tombstone.key(), tombstone.modifyIndex(), 0));
+                    state.put(KvTable.TOMBSTONES, new Tombstone(tombstone.key(), tombstone.modifyIndex(), 0));
                 }
                 case PREPARED_QUERY ->
-                        state.put(
-                                QueryTable.QUERIES,
-                                ConsulStructMapper.record(row, PreparedQuery.class));
+                    state.put(QueryTable.QUERIES, ConsulStructMapper.record(row, PreparedQuery.class));
                 case ACL_TOKEN, ACL_POLICY, ACL_ROLE ->
-                        tokens.add(AclImporter.rows(MessageType.of(type), List.of(row)));
-                case ACL_AUTH_METHOD ->
-                        tokens.add(AuthMethodImporter.methods(List.of(row), skipped));
+                    tokens.add(AclImporter.rows(MessageType.of(type), List.of(row)));
+                case ACL_AUTH_METHOD -> tokens.add(AuthMethodImporter.methods(List.of(row), skipped));
                 case ACL_BINDING_RULE -> tokens.add(AuthMethodImporter.rules(List.of(row)));
                 case null, default -> MessageType.countSkipped(type, skipped);
             }
         } catch (JsonProcessingException e) {
-            ImportReport.count(
-                    skipped,
-                    "rows of type " + MessageType.title(type) + " that could not be parsed");
+            ImportReport.count(skipped, "rows of type " + MessageType.title(type) + " that could not be parsed");
         }
     }
 
@@ -90,10 +83,7 @@ final class SnapshotImporter {
         long created = row.path("CreateIndex").longValue();
         long modified = row.path("ModifyIndex").longValue();
         // The snapshots of Consul 1.7 omit the indexes of nodes.
-        Node node =
-                registration
-                        .toNode(datacenter)
-                        .withIndexes(created == 0 ? state.index() : created, modified);
+        Node node = registration.toNode(datacenter).withIndexes(created == 0 ? state.index() : created, modified);
         if (nodes.add(Keys.fold(node.node()))) {
             state.put(CatalogTable.NODES, node);
         }
@@ -129,8 +119,7 @@ final class SnapshotImporter {
         }
         for (HealthCheck check : checks) {
             if (check.serviceId().isEmpty()
-                    || instanceKeys.contains(
-                            Keys.join(Keys.fold(check.node()), Keys.fold(check.serviceId())))) {
+                    || instanceKeys.contains(Keys.join(Keys.fold(check.node()), Keys.fold(check.serviceId())))) {
                 state.put(CatalogTable.CHECKS, check);
             } else {
                 ImportReport.count(skipped, "checks of unknown services");

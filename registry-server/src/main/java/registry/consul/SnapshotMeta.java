@@ -14,11 +14,9 @@ import registry.api.json.Json;
  * @param servers the addresses of the cluster's servers
  * @param json the complete document
  */
-public record SnapshotMeta(
-        int version, String id, long index, long term, List<String> servers, JsonNode json) {
+public record SnapshotMeta(int version, String id, long index, long term, List<String> servers, JsonNode json) {
     /** The metadata of a data directory without a snapshot. */
-    static final SnapshotMeta NONE =
-            new SnapshotMeta(1, "", 0, 0, List.of(), JsonNodeFactory.instance.objectNode());
+    static final SnapshotMeta NONE = new SnapshotMeta(1, "", 0, 0, List.of(), JsonNodeFactory.instance.objectNode());
 
     static SnapshotMeta of(byte[] content) throws IOException {
         JsonNode json;

@@ -21,8 +21,8 @@ final class StateFile {
     /**
      * Reads all rows of {@code stream}.
      *
-     * @throws IOException if the data is invalid. If a row is truncated or is not valid
-     *     MessagePack, the message includes the row's byte offset.
+     * @throws IOException if the data is invalid. If a row is truncated or is not valid MessagePack, the message
+     *     includes the row's byte offset.
      */
     static void read(InputStream stream, Visitor visitor) throws IOException {
         MessageUnpacker in = MessagePack.newDefaultUnpacker(stream);
@@ -35,19 +35,14 @@ final class StateFile {
             while (in.hasNext()) {
                 rowOffset = in.getTotalReadBytes();
                 int type = Byte.toUnsignedInt(in.readPayload(1)[0]);
-                boolean entry =
-                        type == MessageType.KVS.ordinal()
-                                || type == MessageType.TOMBSTONE.ordinal();
+                boolean entry = type == MessageType.KVS.ordinal() || type == MessageType.TOMBSTONE.ordinal();
                 JsonNode value = MsgpackDecoder.read(in, entry);
                 visitor.row(type, value, in.getTotalReadBytes() - rowOffset);
             }
         } catch (MessageInsufficientBufferException e) {
-            throw new EOFException(
-                    "state.bin is truncated in the row starting at byte " + rowOffset);
+            throw new EOFException("state.bin is truncated in the row starting at byte " + rowOffset);
         } catch (MessagePackException e) {
-            throw new IOException(
-                    "state.bin has invalid MessagePack in the row starting at byte " + rowOffset,
-                    e);
+            throw new IOException("state.bin has invalid MessagePack in the row starting at byte " + rowOffset, e);
         }
     }
 }

@@ -29,8 +29,8 @@ import registry.server.state.Table;
 import registry.server.state.TableDef;
 
 /**
- * The ACL enforcement of a server. It resolves a request's credential, checks that the caller may
- * run the query, and filters the state to the rows that the caller may read.
+ * The ACL enforcement of a server. It resolves a request's credential, checks that the caller may run the query, and
+ * filters the state to the rows that the caller may read.
  */
 final class AccessControl implements AclFilter {
     private final TokenResolver tokens;
@@ -61,8 +61,8 @@ final class AccessControl implements AclFilter {
     /**
      * Returns the permissions that a credential grants.
      *
-     * @throws ApiException FORBIDDEN for an unknown token, or NO_LEADER if the token may not have
-     *     been replicated to this server yet
+     * @throws ApiException FORBIDDEN for an unknown token, or NO_LEADER if the token may not have been replicated to
+     *     this server yet
      */
     Authorizer resolve(State state, Credential credential) {
         if (credential instanceof Credential.ServerAuthority) {
@@ -74,17 +74,15 @@ final class AccessControl implements AclFilter {
             // The token may be new and not yet replicated to this server. Report it as unknown
             // only if this server is the leader and has already created the built-in tokens.
             // Otherwise return a retriable error.
-            boolean isAuthoritative =
-                    consensus.isReadyLeader() && state.index(TokenResolver.SCOPE) > 0;
+            boolean isAuthoritative = consensus.isReadyLeader() && state.index(TokenResolver.SCOPE) > 0;
             throw isAuthoritative ? e : ApiException.noLeader();
         }
     }
 
     /**
-     * Returns the part of the state that the caller may see. All rows are visible if the caller has
-     * all permissions or the route has the flag {@link RouteFlag#UNFILTERED}. Otherwise, each
-     * table's ACL filter selects the visible rows, and a table that defines no ACL filter appears
-     * empty.
+     * Returns the part of the state that the caller may see. All rows are visible if the caller has all permissions or
+     * the route has the flag {@link RouteFlag#UNFILTERED}. Otherwise, each table's ACL filter selects the visible rows,
+     * and a table that defines no ACL filter appears empty.
      */
     @Override
     public State visible(State state, Authorizer caller, ServerRequest request, Runnable onRow) {
@@ -109,9 +107,9 @@ final class AccessControl implements AclFilter {
     /**
      * Returns whether the response should report that ACLs filtered its results.
      *
-     * <p>If the request names a service or node that the caller may not read, the return value
-     * depends only on the caller's permissions and ignores {@code hidden}. This prevents the caller
-     * from finding out whether that service or node exists.
+     * <p>If the request names a service or node that the caller may not read, the return value depends only on the
+     * caller's permissions and ignores {@code hidden}. This prevents the caller from finding out whether that service
+     * or node exists.
      */
     @Override
     public boolean isFiltered(Authorizer caller, ServerRequest request, boolean hidden) {
@@ -126,25 +124,20 @@ final class AccessControl implements AclFilter {
                     : rules.grantsAnyWithPrefix(Permission.read(Resource.NODE, ""));
         }
         return ServerRoute.queryOptions(request).reportsFiltered(rules, request, hidden)
-                && (!request.route().has(RouteFlag.OF_NODE)
-                        || rules.allows(Permission.read(Resource.NODE, name)));
+                && (!request.route().has(RouteFlag.OF_NODE) || rules.allows(Permission.read(Resource.NODE, name)));
     }
 
     /**
-     * Returns the blocking query indexes that the caller may see. The index of the requested
-     * service is omitted if the caller may not read that service, because the index would reveal
-     * that the service exists.
+     * Returns the blocking query indexes that the caller may see. The index of the requested service is omitted if the
+     * caller may not read that service, because the index would reveal that the service exists.
      */
-    private PSortedMap<String, Long> indexes(
-            State state, Authorizer caller, ServerRequest request) {
+    private PSortedMap<String, Long> indexes(State state, Authorizer caller, ServerRequest request) {
         String name = request.name();
-        boolean isVisible =
-                !request.route().has(RouteFlag.OF_SERVICE)
-                        || caller.allows(Permission.read(Resource.SERVICE, name))
-                        || CatalogTable.instancesOf(state, name).stream()
-                                .map(instance -> instance.service().service())
-                                .anyMatch(each ->
-                                        caller.allows(Permission.read(Resource.SERVICE, each)));
+        boolean isVisible = !request.route().has(RouteFlag.OF_SERVICE)
+                || caller.allows(Permission.read(Resource.SERVICE, name))
+                || CatalogTable.instancesOf(state, name).stream()
+                        .map(instance -> instance.service().service())
+                        .anyMatch(each -> caller.allows(Permission.read(Resource.SERVICE, each)));
         return isVisible ? state.indexes() : state.indexes().minus(IndexKeys.service(name));
     }
 
@@ -157,13 +150,10 @@ final class AccessControl implements AclFilter {
         }
 
         <R> void addFiltered(TableDef<R> def, Predicate<R> isVisible) {
-            tables.put(
-                    def,
-                    state.table(def)
-                            .filtered(row -> {
-                                onRow.run();
-                                return isVisible.test(row);
-                            }));
+            tables.put(def, state.table(def).filtered(row -> {
+                onRow.run();
+                return isVisible.test(row);
+            }));
         }
 
         State toState(PSortedMap<String, Long> indexes) {

@@ -64,8 +64,8 @@ import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
 
 /**
- * The core of a server agent. It handles requests, and wires together the state machine, the
- * consensus layer and the {@link Features}.
+ * The core of a server agent. It handles requests, and wires together the state machine, the consensus layer and the
+ * {@link Features}.
  */
 public final class Server implements ServerClient, AutoCloseable {
 
@@ -100,9 +100,7 @@ public final class Server implements ServerClient, AutoCloseable {
             Consumer<String> halt) {
         this(
                 config,
-                config.acl().enabled()
-                        ? AclFeature.tokenResolver(config, members, clock)
-                        : TokenResolver.OFF,
+                config.acl().enabled() ? AclFeature.tokenResolver(config, members, clock) : TokenResolver.OFF,
                 consensus,
                 members,
                 clock,
@@ -123,64 +121,55 @@ public final class Server implements ServerClient, AutoCloseable {
         var fsm = new Fsm(store, clock, leader::wake, responseCache::clear, halt, heap);
         this.consensus = consensus.apply(fsm);
         var log = new LogProposer(this.consensus, fsm, clock);
-        var admission =
-                new MemoryAdmissionControl(
-                        log.gatedByFeatureLevel(store),
-                        store,
-                        this.consensus,
-                        config.nodeId(),
-                        heap,
-                        fsm::stateBytes,
-                        Features.tables());
+        var admission = new MemoryAdmissionControl(
+                log.gatedByFeatureLevel(store),
+                store,
+                this.consensus,
+                config.nodeId(),
+                heap,
+                fsm::stateBytes,
+                Features.tables());
         Proposer proposer = wakingLeaderTasks(admission);
         retryFence = new RetryFence(store::current, log::propose);
-        allowsAnonymous =
-                !config.acl().enabled() || config.acl().defaultPolicy() != DefaultPolicy.DENY;
-        context =
-                new ServerContext(
-                        config,
-                        store,
-                        this.consensus,
-                        members,
-                        this,
-                        FieldLimits.enforcedOn(
-                                new RepeatedTagsLimit(
-                                        reportingClientWrites(proposer, this::isClientWrite),
-                                        store)),
-                        reportingClientWrites(proposer, op -> op instanceof RestoreOp.Commit),
-                        admission,
-                        fsm::time,
-                        clock,
-                        Fsm.TABLES,
-                        new ServerContext.Components());
+        allowsAnonymous = !config.acl().enabled() || config.acl().defaultPolicy() != DefaultPolicy.DENY;
+        context = new ServerContext(
+                config,
+                store,
+                this.consensus,
+                members,
+                this,
+                FieldLimits.enforcedOn(
+                        new RepeatedTagsLimit(reportingClientWrites(proposer, this::isClientWrite), store)),
+                reportingClientWrites(proposer, op -> op instanceof RestoreOp.Commit),
+                admission,
+                fsm::time,
+                clock,
+                Fsm.TABLES,
+                new ServerContext.Components());
         handlers = new EndpointRegistry(new RequestLimits(config.limits()));
         for (EndpointSpec<?> endpoint : Features.endpoints()) {
             endpoint.register(handlers, context);
         }
         access = new AccessControl(tokens, handlers, this.consensus);
-        blockingReads =
-                new BlockingQueries(store, this.consensus, handlers::plan, responseCache, access);
+        blockingReads = new BlockingQueries(store, this.consensus, handlers::plan, responseCache, access);
         members.onChange(leader::wake);
-        leader.start(
-                fsm::leadingTerm, Features.leaderTasks(context), blockingReads::leadershipLost);
+        leader.start(fsm::leadingTerm, Features.leaderTasks(context), blockingReads::leadershipLost);
         for (Feature feature : Features.ALL) {
             feature.start(context);
         }
     }
 
     /**
-     * Returns a proposer that wakes the leader tasks whenever the catalog may have to be reconciled
-     * with gossip. This is the case after an agent has created or replaced its node, after a
-     * snapshot restore, and after a node or its serfHealth check has been deregistered.
+     * Returns a proposer that wakes the leader tasks whenever the catalog may have to be reconciled with gossip. This
+     * is the case after an agent has created or replaced its node, after a snapshot restore, and after a node or its
+     * serfHealth check has been deregistered.
      */
     private Proposer wakingLeaderTasks(Proposer log) {
         return new Proposer() {
             @Override
             public <R> R propose(Op<R> op) {
-                boolean isNewAgentNode =
-                        op instanceof CatalogOp.Register register
-                                && (register.createsAgentNode(store.current())
-                                        || register.changesAgentId(store.current()));
+                boolean isNewAgentNode = op instanceof CatalogOp.Register register
+                        && (register.createsAgentNode(store.current()) || register.changesAgentId(store.current()));
                 R result = log.propose(op);
                 if (isNewAgentNode
                         || op instanceof RestoreOp.Commit
@@ -213,8 +202,7 @@ public final class Server implements ServerClient, AutoCloseable {
         return switch (op) {
             case CatalogOp.Register register -> !register.byAgent();
             case CatalogOp.Deregister(CatalogDeregistration target) ->
-                    CatalogTable.check(store.current(), target.node(), HealthCheck.SERF_HEALTH)
-                            == null;
+                CatalogTable.check(store.current(), target.node(), HealthCheck.SERF_HEALTH) == null;
             default -> true;
         };
     }
@@ -230,14 +218,13 @@ public final class Server implements ServerClient, AutoCloseable {
     }
 
     /**
-     * Writes a snapshot archive that contains every write acknowledged before this call. Works on a
-     * follower too, and needs no token, because the data comes from this process.
+     * Writes a snapshot archive that contains every write acknowledged before this call. Works on a follower too, and
+     * needs no token, because the data comes from this process.
      *
      * @param timeout how long to wait for a leader to confirm that the local state is up to date
      * @throws IOException if the timeout expires or writing fails
      */
-    public void writeSnapshot(OutputStream out, Duration timeout)
-            throws IOException, InterruptedException {
+    public void writeSnapshot(OutputStream out, Duration timeout) throws IOException, InterruptedException {
         SnapshotFeature.writeLocal(context, out, timeout);
     }
 
@@ -247,8 +234,8 @@ public final class Server implements ServerClient, AutoCloseable {
     }
 
     /**
-     * Looks up a prepared query in the local state, as {@link QueryTable#resolve} does. The result
-     * includes the stored token, so no route may return it.
+     * Looks up a prepared query in the local state, as {@link QueryTable#resolve} does. The result includes the stored
+     * token, so no route may return it.
      */
     public @Nullable PreparedQuery preparedQuery(String idOrName) {
         return QueryTable.resolve(store.current(), idOrName);
@@ -269,8 +256,7 @@ public final class Server implements ServerClient, AutoCloseable {
 
     private ApiResponse leaderQuery(ServerRequest request) throws InterruptedException {
         State state = store.current();
-        ApiResponse response =
-                handlers.handle(state, access.resolve(state, request.credential()), request);
+        ApiResponse response = handlers.handle(state, access.resolve(state, request.credential()), request);
         // Check leadership after running the handler, so that a more specific error such as "ACL
         // support disabled" takes precedence over "No cluster leader".
         if (!consensus.isReadyLeader()) {
@@ -302,9 +288,7 @@ public final class Server implements ServerClient, AutoCloseable {
         ApiResponse response;
         try {
             Credential credential =
-                    request.route().has(RouteFlag.ANONYMOUS)
-                            ? new Credential.Token("")
-                            : request.credential();
+                    request.route().has(RouteFlag.ANONYMOUS) ? new Credential.Token("") : request.credential();
             Authorizer caller = access.resolve(state, credential);
             mayUseLog = allowsAnonymous || !caller.accessor().equals(Authorizer.ANONYMOUS);
             response = TokenContext.as(request.token(), () -> handleWrite(state, caller, request));
@@ -320,13 +304,11 @@ public final class Server implements ServerClient, AutoCloseable {
         return response;
     }
 
-    private ApiResponse handleWrite(State state, Authorizer caller, ServerRequest request)
-            throws InterruptedException {
+    private ApiResponse handleWrite(State state, Authorizer caller, ServerRequest request) throws InterruptedException {
         if (caller.rules().equals(CompiledPolicy.ALL)) {
             return handlers.handle(state, caller, request);
         }
-        return OwnerLookups.recording(
-                state, GuardedOp.TABLES, view -> handlers.handle(view, caller, request));
+        return OwnerLookups.recording(state, GuardedOp.TABLES, view -> handlers.handle(view, caller, request));
     }
 
     @Override
@@ -360,8 +342,8 @@ public final class Server implements ServerClient, AutoCloseable {
     }
 
     /**
-     * Returns whether the local state is current and has the entries that the leader creates on its
-     * own: this server's live node, its {@code consul} service and, with ACLs, the initial tokens.
+     * Returns whether the local state is current and has the entries that the leader creates on its own: this server's
+     * live node, its {@code consul} service and, with ACLs, the initial tokens.
      */
     public boolean isInitialized() {
         State state = store.current();

@@ -8,14 +8,13 @@ import registry.rpc.RpcRoute;
 import registry.server.fsm.Features;
 
 /**
- * The declarations of all routes that servers offer. Agents build their HTTP API from this list, so
- * a new route needs no change in the agent.
+ * The declarations of all routes that servers offer. Agents build their HTTP API from this list, so a new route needs
+ * no change in the agent.
  */
 public final class ServerRoutes {
-    private static final List<RpcRoute> ALL =
-            Features.endpoints().stream()
-                    .<RpcRoute>flatMap(endpoint -> endpoint.routes().stream())
-                    .toList();
+    private static final List<RpcRoute> ALL = Features.endpoints().stream()
+            .<RpcRoute>flatMap(endpoint -> endpoint.routes().stream())
+            .toList();
 
     private static final Map<String, RpcRoute> BY_NAME = indexByName();
 

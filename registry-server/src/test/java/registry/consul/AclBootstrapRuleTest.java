@@ -34,14 +34,13 @@ import registry.server.state.State;
 import registry.server.state.Tx;
 
 /**
- * Checks {@link AclTables#markBootstrapped the bootstrap rule} after each step of random sequences.
- * The test is in this module because the steps include imports from Consul.
+ * Checks {@link AclTables#markBootstrapped the bootstrap rule} after each step of random sequences. The test is in this
+ * module because the steps include imports from Consul.
  */
 class AclBootstrapRuleTest {
     private static final String CREATED = "2026-01-01T00:00:00Z";
     private static final AclPolicy POLICY = AclPolicy.of("p", "p", "", "acl = \"write\"");
-    private static final AclRole ROLE =
-            new AclRole("r", "r", "", grants(AclTables.MANAGEMENT), "", 0, 0);
+    private static final AclRole ROLE = new AclRole("r", "r", "", grants(AclTables.MANAGEMENT), "", 0, 0);
 
     private enum Step {
         ELECT_LEADER,
@@ -65,7 +64,9 @@ class AclBootstrapRuleTest {
     private final Random random = new Random(seed);
     private final List<Snapshot> snapshots = new ArrayList<>();
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
+
     private State state = State.empty();
     private boolean needsReset;
     private int tokens;
@@ -115,12 +116,10 @@ class AclBootstrapRuleTest {
                 apply(new AclOp.PutPolicy(AclTables.READ_ONLY, true));
                 apply(new AclOp.BindNode(new NodeToken("n1", "digest")));
             }
-            case ELECT_LEADER_WITH_INITIAL_MANAGEMENT ->
-                    receive(new AclOp.Initialize(CREATED, managementToken()));
+            case ELECT_LEADER_WITH_INITIAL_MANAGEMENT -> receive(new AclOp.Initialize(CREATED, managementToken()));
             case BOOTSTRAP -> receive(new AclOp.Bootstrap(managementToken(), resetIndex()));
             case CREATE_MANAGEMENT_TOKEN -> receive(new AclOp.CreateToken(promote(newToken()), 0));
-            case PROMOTE_ANONYMOUS_TOKEN ->
-                    receive(new AclOp.UpdateToken(promote(anonymousToken())));
+            case PROMOTE_ANONYMOUS_TOKEN -> receive(new AclOp.UpdateToken(promote(anonymousToken())));
             case REPLICATE_POLICY -> replicate(List.of(POLICY), List.of(), List.of());
             case REPLICATE_ROLE -> replicate(List.of(), List.of(ROLE), List.of());
             case REPLICATE_TOKEN -> {
@@ -128,7 +127,8 @@ class AclBootstrapRuleTest {
                 replicate(List.of(), List.of(), List.of(new AclOp.CreateToken(token, 0)));
             }
             case REPLICATE_DELETIONS -> {
-                var gone = List.copyOf(state.table(ReplicatedAclTable.REPLICAS).rows().keySet());
+                var gone = List.copyOf(
+                        state.table(ReplicatedAclTable.REPLICAS).rows().keySet());
                 if (!gone.isEmpty()) {
                     apply(new AclOp.Copy("primary", List.of(), List.of(), List.of(), gone));
                 }
@@ -150,9 +150,8 @@ class AclBootstrapRuleTest {
                 needsReset |= snapshot.needsReset();
             }
             case IMPORT_FROM_CONSUL -> {
-                needsReset =
-                        Stream.of(AclTables.TOKENS, AclTables.POLICIES, AclTables.ROLES)
-                                .anyMatch(table -> !state.table(table).rows().isEmpty());
+                needsReset = Stream.of(AclTables.TOKENS, AclTables.POLICIES, AclTables.ROLES)
+                        .anyMatch(table -> !state.table(table).rows().isEmpty());
                 importFromConsul();
             }
         }
@@ -185,8 +184,7 @@ class AclBootstrapRuleTest {
         }
     }
 
-    private void replicate(
-            List<AclPolicy> policies, List<AclRole> roles, List<AclOp.CreateToken> replicas) {
+    private void replicate(List<AclPolicy> policies, List<AclRole> roles, List<AclOp.CreateToken> replicas) {
         receive(new AclOp.Copy("primary", policies, roles, replicas, List.of()));
     }
 
@@ -211,11 +209,10 @@ class AclBootstrapRuleTest {
         apply(new AclOp.Initialize(CREATED, null));
         apply(new AclOp.PutPolicy(POLICY, true));
         apply(new AclOp.PutRole(ROLE, true));
-        return pick(
-                List.of(
-                        token.with(t -> t.grants = grants(AclTables.MANAGEMENT)),
-                        token.with(t -> t.grants = grants(POLICY.id())),
-                        token.with(t -> t.roles = List.of(new Link(ROLE.id(), "")))));
+        return pick(List.of(
+                token.with(t -> t.grants = grants(AclTables.MANAGEMENT)),
+                token.with(t -> t.grants = grants(POLICY.id())),
+                token.with(t -> t.roles = List.of(new Link(ROLE.id(), "")))));
     }
 
     private AclToken managementToken() {

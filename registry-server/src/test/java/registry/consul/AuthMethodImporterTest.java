@@ -26,22 +26,21 @@ import registry.server.state.Op;
 import registry.server.state.State;
 
 class AuthMethodImporterTest {
-    private static final String METHOD_ROWS =
-            """
+    private static final String METHOD_ROWS = """
             [{"Name":"nomad","Type":"jwt","MaxTokenTTL":300000000000,"TokenLocality":"local","CreateIndex":5,"ModifyIndex":6,
               "Config":{"JWKSURL":"https://nomad/keys","boundissuer":"nomad","BoundAudiences":["consul.io"],
                         "ClaimMappings":{"nomad_service":"service"},"ClockSkewLeeway":"10s"}},
              {"Name":"k8s","Type":"kubernetes","Config":{"Host":"https://k8s"}}]
             """;
-    private static final String RULE_ROWS =
-            """
+    private static final String RULE_ROWS = """
             [{"ID":"r1","AuthMethod":"nomad","Selector":"service in value","BindType":"service","BindName":"${value.service}","BindVars":null},
              {"ID":"r2","AuthMethod":"k8s","BindType":"service","BindName":"a"}]
             """;
 
     private final Map<String, Integer> skipped = new TreeMap<>();
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     @Test
     void skipsUnsupportedMethodWithItsRules() throws IOException {
@@ -68,30 +67,28 @@ class AuthMethodImporterTest {
 
         State imported = ConsulFiles.convert(exported).state();
 
-        assertThat(imported.table(METHODS).rows()).isEqualTo(original.table(METHODS).rows());
+        assertThat(imported.table(METHODS).rows())
+                .isEqualTo(original.table(METHODS).rows());
         assertThat(imported.table(RULES).rows()).isEqualTo(original.table(RULES).rows());
         assertThat(AclTables.loginTokenIds(imported, "nomad")).containsExactly("login");
         assertThat(imported.featureLevel()).isEqualTo(AclToken.AUTH_METHOD_LEVEL);
     }
 
     private State withAuthMethods(State state) throws IOException {
-        AclToken token =
-                Json.of(
-                        AclToken.class,
-                        fields ->
-                                fields.put("AccessorID", "login")
-                                        .put("SecretID", "s")
-                                        .put("AuthMethod", "nomad")
-                                        .put("CreateTime", "2026-01-01T00:00:00Z"));
-        List<Op<?>> ops =
-                List.of(
-                        tx -> {
-                            tx.raiseFeatureLevel(AclToken.AUTH_METHOD_LEVEL);
-                            return AclTables.put(tx, token, 0);
-                        },
-                        AuthMethodImporter.rules(json(RULE_ROWS)),
-                        AuthMethodImporter.methods(json(METHOD_ROWS), skipped),
-                        AuthMethodImporter.deleteOrphanedRules());
+        AclToken token = Json.of(
+                AclToken.class,
+                fields -> fields.put("AccessorID", "login")
+                        .put("SecretID", "s")
+                        .put("AuthMethod", "nomad")
+                        .put("CreateTime", "2026-01-01T00:00:00Z"));
+        List<Op<?>> ops = List.of(
+                tx -> {
+                    tx.raiseFeatureLevel(AclToken.AUTH_METHOD_LEVEL);
+                    return AclTables.put(tx, token, 0);
+                },
+                AuthMethodImporter.rules(json(RULE_ROWS)),
+                AuthMethodImporter.methods(json(METHOD_ROWS), skipped),
+                AuthMethodImporter.deleteOrphanedRules());
         return Fsm.after(state, Math.max(1, state.index()), state.time(), AclImporter.all(ops));
     }
 

@@ -16,36 +16,33 @@ import registry.common.identity.MembershipView;
 import registry.server.TestServer;
 
 /**
- * Tests the grace period after an import: a node that had an agent is kept unchanged for ten
- * minutes so that the agent can rejoin.
+ * Tests the grace period after an import: a node that had an agent is kept unchanged for ten minutes so that the agent
+ * can rejoin.
  */
 class AwaitedNodeTest {
     private static final String OLD_ID = "11111111-2222-3333-4444-555555555555";
     private static final String NEW_ID = "99999999-2222-3333-4444-555555555555";
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     private static ConditionFactory eventually() {
         return await();
     }
 
     /**
-     * Creates a Consul snapshot with the agents n1 and n2, and returns the result of importing it.
-     * The node n2 has an instance of the service web and a session that holds a lock.
+     * Creates a Consul snapshot with the agents n1 and n2, and returns the result of importing it. The node n2 has an
+     * instance of the service web and a session that holds a lock.
      */
     private ConsulState.Imported importTwoAgents() throws Exception {
         Path file = dir.resolve("consul.snap");
         try (var old = new TestServer(dir.resolve("old"))) {
             old.members.put("n1", "10.0.0.1", 8300, MembershipView.State.ALIVE);
             old.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, OLD_ID);
-            eventually()
-                    .until(() -> old.text("GET /v1/health/node/", "n2").contains("\"passing\""));
+            eventually().until(() -> old.text("GET /v1/health/node/", "n2").contains("\"passing\""));
             old.register(
                     "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Address\":\"10.0.0.2\",\"Service\":{\"ID\":\"web\",\"Service\":\"web\"}}");
-            String session =
-                    old.createSession(
-                            new Session(
-                                    "", "", "n2", 0, "", "", List.of("serfHealth"), null, 0, 0));
+            String session = old.createSession(new Session("", "", "n2", 0, "", "", List.of("serfHealth"), null, 0, 0));
             old.kv(new KvWrite(KvWrite.Verb.LOCK, "lock", new byte[] {1}, 0, 0, session));
             ConsulExport.write(new ByteArrayInputStream(ConsulFiles.save(old)), file);
         }
@@ -53,17 +50,15 @@ class AwaitedNodeTest {
     }
 
     /**
-     * Advances the clock and waits until the leader has reconciled the members twice. To trigger
-     * the two reconciliations, {@code newMember} first joins and then fails.
+     * Advances the clock and waits until the leader has reconciled the members twice. To trigger the two
+     * reconciliations, {@code newMember} first joins and then fails.
      */
     private static void advanceAndReconcile(TestServer test, Duration time, String newMember) {
         test.nanos.addAndGet(time.toNanos());
         test.members.put(newMember, "10.0.1.1", 0, MembershipView.State.ALIVE);
-        eventually()
-                .until(() -> test.text("GET /v1/health/node/", newMember).contains("\"passing\""));
+        eventually().until(() -> test.text("GET /v1/health/node/", newMember).contains("\"passing\""));
         test.members.put(newMember, "10.0.1.1", 0, MembershipView.State.FAILED);
-        eventually()
-                .until(() -> test.text("GET /v1/health/node/", newMember).contains("\"critical\""));
+        eventually().until(() -> test.text("GET /v1/health/node/", newMember).contains("\"critical\""));
     }
 
     private TestServer startRestoredServer() throws Exception {
@@ -102,8 +97,7 @@ class AwaitedNodeTest {
             test.members.forget("n2");
             advanceAndReconcile(test, Duration.ZERO, "c");
             advanceAndReconcile(test, Duration.ofSeconds(61), "d");
-            eventually()
-                    .until(() -> test.text("GET /v1/health/node/", "n2").contains("\"critical\""));
+            eventually().until(() -> test.text("GET /v1/health/node/", "n2").contains("\"critical\""));
         }
     }
 }

@@ -25,23 +25,23 @@ import org.msgpack.core.MessageUnpacker;
 import registry.server.TestServer;
 
 /**
- * Tests the export of registry snapshots to Consul's format. The tests compare the exported rows
- * with snapshots that Consul wrote, and verify that the exported archive is complete.
+ * Tests the export of registry snapshots to Consul's format. The tests compare the exported rows with snapshots that
+ * Consul wrote, and verify that the exported archive is complete.
  */
 class ConsulExportTest {
     /**
-     * The row types that the comparison ignores. Consul servers generate these rows themselves, so
-     * an exported snapshot does not have to reproduce them.
+     * The row types that the comparison ignores. Consul servers generate these rows themselves, so an exported snapshot
+     * does not have to reproduce them.
      */
-    private static final List<MessageType> SERVER_GENERATED_TYPES =
-            List.of(
-                    MessageType.AUTOPILOT,
-                    MessageType.INDEX,
-                    MessageType.CHUNKING,
-                    MessageType.COORDINATES,
-                    MessageType.FEDERATION_STATE);
+    private static final List<MessageType> SERVER_GENERATED_TYPES = List.of(
+            MessageType.AUTOPILOT,
+            MessageType.INDEX,
+            MessageType.CHUNKING,
+            MessageType.COORDINATES,
+            MessageType.FEDERATION_STATE);
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     private Path importAndExport(Path from) throws IOException {
         var registrySnapshot = new ByteArrayOutputStream();
@@ -52,8 +52,8 @@ class ConsulExportTest {
     }
 
     /**
-     * Returns the rows of an archive in sorted order, each normalized by {@link #encoding}. Rows of
-     * the types in {@code SERVER_GENERATED_TYPES} are omitted.
+     * Returns the rows of an archive in sorted order, each normalized by {@link #encoding}. Rows of the types in
+     * {@code SERVER_GENERATED_TYPES} are omitted.
      */
     private static List<String> rows(Path archive) throws IOException {
         byte[] state = ConsulFiles.state(archive);
@@ -72,9 +72,9 @@ class ConsulExportTest {
     }
 
     /**
-     * Reads the next value and returns a string that describes its encoding. Scalars appear as
-     * hexadecimal bytes, and map fields are sorted by name. The values of {@code CreateIndex},
-     * {@code ModifyIndex}, {@code Hash} and {@code Type} are omitted.
+     * Reads the next value and returns a string that describes its encoding. Scalars appear as hexadecimal bytes, and
+     * map fields are sorted by name. The values of {@code CreateIndex}, {@code ModifyIndex}, {@code Hash} and
+     * {@code Type} are omitted.
      */
     private static String encoding(MessageUnpacker in, byte[] all) throws IOException {
         int from = (int) in.getTotalReadBytes();
@@ -97,8 +97,7 @@ class ConsulExportTest {
             }
             default -> {
                 in.skipValue();
-                yield HexFormat.of()
-                        .formatHex(Arrays.copyOfRange(all, from, (int) in.getTotalReadBytes()));
+                yield HexFormat.of().formatHex(Arrays.copyOfRange(all, from, (int) in.getTotalReadBytes()));
             }
         };
     }
@@ -107,36 +106,31 @@ class ConsulExportTest {
     @ValueSource(strings = {"plain", "acl"})
     void exportsSameRowsAsOriginal(String name) throws Exception {
         Path original = ConsulFiles.archive(name);
-        assertThat(rows(importAndExport(original)))
-                .hasSizeGreaterThan(320)
-                .isEqualTo(rows(original));
+        assertThat(rows(importAndExport(original))).hasSizeGreaterThan(320).isEqualTo(rows(original));
     }
 
     /**
-     * The export must sort the fields, as Consul's encoder does, even though Consul's decoder
-     * accepts them in any order.
+     * The export must sort the fields, as Consul's encoder does, even though Consul's decoder accepts them in any
+     * order.
      */
     @Test
     void exportsFieldsInOriginalOrder() throws Exception {
-        assertThat(keys(importAndExport(ConsulFiles.archive("plain"))))
-                .isEqualTo(keys(ConsulFiles.archive("plain")));
+        assertThat(keys(importAndExport(ConsulFiles.archive("plain")))).isEqualTo(keys(ConsulFiles.archive("plain")));
     }
 
     /**
-     * Returns the field names of the first row of each type, in file order. The types in {@code
-     * SERVER_GENERATED_TYPES} are omitted.
+     * Returns the field names of the first row of each type, in file order. The types in {@code SERVER_GENERATED_TYPES}
+     * are omitted.
      */
     private static Map<String, List<String>> keys(Path archive) throws IOException {
         var keys = new TreeMap<String, List<String>>();
-        StateFile.read(
-                new ByteArrayInputStream(ConsulFiles.state(archive)),
-                (type, value, bytes) -> {
-                    if (!SERVER_GENERATED_TYPES.contains(MessageType.of(type))) {
-                        List<String> names = new ArrayList<>();
-                        value.fieldNames().forEachRemaining(names::add);
-                        keys.putIfAbsent(MessageType.title(type), names);
-                    }
-                });
+        StateFile.read(new ByteArrayInputStream(ConsulFiles.state(archive)), (type, value, bytes) -> {
+            if (!SERVER_GENERATED_TYPES.contains(MessageType.of(type))) {
+                List<String> names = new ArrayList<>();
+                value.fieldNames().forEachRemaining(names::add);
+                keys.putIfAbsent(MessageType.title(type), names);
+            }
+        });
         return keys;
     }
 
@@ -159,8 +153,7 @@ class ConsulExportTest {
         var names = new TreeSet<String>();
         StateFile.read(
                 new ByteArrayInputStream(ConsulFiles.state(archive)),
-                (type, value, bytes) ->
-                        value.path("Check").fieldNames().forEachRemaining(names::add));
+                (type, value, bytes) -> value.path("Check").fieldNames().forEachRemaining(names::add));
         return names;
     }
 
@@ -169,8 +162,7 @@ class ConsulExportTest {
         Path file = importAndExport(ConsulFiles.archive("plain"));
         ConsulState read = ConsulState.open(file);
         assertThat(read.meta().version()).isEqualTo(1);
-        assertThat(read.meta().json().path("Size").longValue())
-                .isEqualTo(ConsulFiles.state(file).length);
+        assertThat(read.meta().json().path("Size").longValue()).isEqualTo(ConsulFiles.state(file).length);
         assertThat(dir).isDirectoryNotContaining("glob:**.rows");
         List<JsonNode> lines = new ArrayList<>();
         read.decode(lines::add);
@@ -181,62 +173,44 @@ class ConsulExportTest {
     void exportsIntegersBeyond64BitsAsFiniteDoubles() throws Exception {
         BigInteger max = BigInteger.TWO.pow(64).subtract(BigInteger.ONE);
         BigInteger min = BigInteger.valueOf(Long.MIN_VALUE);
-        var numbers =
-                List.of(
-                        max,
-                        min,
-                        max.add(BigInteger.ONE),
-                        min.subtract(BigInteger.ONE),
-                        BigInteger.TEN.pow(400));
+        var numbers = List.of(max, min, max.add(BigInteger.ONE), min.subtract(BigInteger.ONE), BigInteger.TEN.pow(400));
         Path file = dir.resolve("exported.snap");
         try (var test = new TestServer(dir)) {
-            test.register(
-                    """
+            test.register("""
                     {"Node": "n1", "Address": "10.0.0.1",
                      "Service": {"Service": "web", "Proxy": {"Config": {"n": %s}}}}
-                    """
-                            .formatted(numbers));
+                    """.formatted(numbers));
             ConsulExport.write(new ByteArrayInputStream(ConsulFiles.save(test)), file);
         }
 
         List<Number> exported = new ArrayList<>();
         StateFile.read(
                 new ByteArrayInputStream(ConsulFiles.state(file)),
-                (_, row, _) ->
-                        row.at("/Service/Proxy/Config/n")
-                                .forEach(n -> exported.add(n.numberValue())));
-        assertThat(exported)
-                .containsExactly(max, Long.MIN_VALUE, 0x1p64, -0x1p63, Double.MAX_VALUE);
+                (_, row, _) -> row.at("/Service/Proxy/Config/n").forEach(n -> exported.add(n.numberValue())));
+        assertThat(exported).containsExactly(max, Long.MIN_VALUE, 0x1p64, -0x1p63, Double.MAX_VALUE);
     }
 
     @Test
     void omitsAndReportsServiceMetadataThatConsulRejects() throws Exception {
         byte[] registrySnapshot;
         try (var test = new TestServer(dir)) {
-            test.register(
-                    """
+            test.register("""
                     {"Node": "n1", "Address": "10.0.0.1", "Service": {"Service": "orders",
                      "Meta": {"a.b": "c", "fits": "%s", "url": "%s"}}}
-                    """
-                            .formatted("x".repeat(512), "x".repeat(513)));
+                    """.formatted("x".repeat(512), "x".repeat(513)));
             registrySnapshot = ConsulFiles.save(test);
         }
         Path file = dir.resolve("exported.snap");
 
         assertThat(ConsulExport.write(new ByteArrayInputStream(registrySnapshot), file))
                 .satisfiesExactly(
-                        warning ->
-                                assertThat(warning)
-                                        .contains("\"a.b\" of service orders on node n1"),
-                        warning ->
-                                assertThat(warning)
-                                        .contains("\"url\" of service orders on node n1"));
+                        warning -> assertThat(warning).contains("\"a.b\" of service orders on node n1"),
+                        warning -> assertThat(warning).contains("\"url\" of service orders on node n1"));
 
         var keys = new TreeSet<String>();
         StateFile.read(
                 new ByteArrayInputStream(ConsulFiles.state(file)),
-                (_, value, _) ->
-                        value.at("/Service/Meta").fieldNames().forEachRemaining(keys::add));
+                (_, value, _) -> value.at("/Service/Meta").fieldNames().forEachRemaining(keys::add));
         assertThat(keys).containsExactly("fits");
     }
 }

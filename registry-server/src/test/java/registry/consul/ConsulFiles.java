@@ -19,8 +19,8 @@ import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotEndpoint;
 
 /**
- * Helpers for reading the test data that was recorded from Consul 1.9.8: snapshots, data
- * directories and HTTP responses. See the README in {@code src/test/resources/consul}.
+ * Helpers for reading the test data that was recorded from Consul 1.9.8: snapshots, data directories and HTTP
+ * responses. See the README in {@code src/test/resources/consul}.
  */
 final class ConsulFiles {
     private static final Path DIRECTORY = Path.of("src/test/resources/consul");
@@ -32,15 +32,12 @@ final class ConsulFiles {
     }
 
     /**
-     * Unpacks the recorded data directory with the given name into {@code to}, and returns the path
-     * of the unpacked directory.
+     * Unpacks the recorded data directory with the given name into {@code to}, and returns the path of the unpacked
+     * directory.
      */
     static Path dataDir(String name, Path to) throws IOException {
-        try (InputStream in =
-                new BufferedInputStream(
-                        new GZIPInputStream(
-                                Files.newInputStream(
-                                        DIRECTORY.resolve(name + "-data-dir.tar.gz"))))) {
+        try (InputStream in = new BufferedInputStream(
+                new GZIPInputStream(Files.newInputStream(DIRECTORY.resolve(name + "-data-dir.tar.gz"))))) {
             var tar = new TarArchiveInputStream(in);
             for (TarArchiveEntry entry; (entry = tar.getNextEntry()) != null; ) {
                 if (entry.isFile()) {
@@ -74,9 +71,9 @@ final class ConsulFiles {
     }
 
     /**
-     * Normalizes a response in place so that it can be compared with a recorded response. {@code
-     * ModifyIndex} is removed, because an import intentionally changes it. {@code Flags} is
-     * converted to a double, because the recording stored it with only that precision.
+     * Normalizes a response in place so that it can be compared with a recorded response. {@code ModifyIndex} is
+     * removed, because an import intentionally changes it. {@code Flags} is converted to a double, because the
+     * recording stored it with only that precision.
      */
     static JsonNode comparable(JsonNode response) {
         for (JsonNode child : response) {

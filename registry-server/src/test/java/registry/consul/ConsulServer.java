@@ -33,42 +33,31 @@ final class ConsulServer implements AutoCloseable {
     private final int port;
 
     /** Starts Consul, or skips the test if it is not available. */
-    ConsulServer(Path directory, DefaultPolicy defaultPolicy)
-            throws IOException, InterruptedException {
+    ConsulServer(Path directory, DefaultPolicy defaultPolicy) throws IOException, InterruptedException {
         var command = new ProcessBuilder(binary(), "agent", "-dev", "-log-level=warn", "-hcl");
         InetAddress address = InetAddress.getByName(ADDRESS);
         try (var api = new ServerSocket(0, 1, address);
                 var rpc = new ServerSocket(0, 1, address);
                 var gossip = new ServerSocket(0, 1, address)) {
             port = api.getLocalPort();
-            String config =
-                    """
+            String config = """
                     bind_addr = "%s" client_addr = "%s" disable_update_check = true
                     ports { http = %d server = %d serf_lan = %d serf_wan = -1 dns = -1 grpc = -1 }
                     connect { enabled = false }
                     acl { enabled = true default_policy = "%s" tokens { master = "%s" } }
-                    """
-                            .formatted(
-                                    ADDRESS,
-                                    ADDRESS,
-                                    port,
-                                    rpc.getLocalPort(),
-                                    gossip.getLocalPort(),
-                                    defaultPolicy,
-                                    ROOT);
+                    """.formatted(
+                            ADDRESS, ADDRESS, port, rpc.getLocalPort(), gossip.getLocalPort(), defaultPolicy, ROOT);
             command.command().add(config);
         }
-        process =
-                command.redirectErrorStream(true)
-                        .redirectOutput(directory.resolve("consul.log").toFile())
-                        .start();
+        process = command.redirectErrorStream(true)
+                .redirectOutput(directory.resolve("consul.log").toFile())
+                .start();
     }
 
     private static String binary() throws IOException, InterruptedException {
-        Process install =
-                new ProcessBuilder("sh", "../dev/install/consul.sh")
-                        .redirectErrorStream(true)
-                        .start();
+        Process install = new ProcessBuilder("sh", "../dev/install/consul.sh")
+                .redirectErrorStream(true)
+                .start();
         String output = new String(install.getInputStream().readAllBytes(), UTF_8);
         Prerequisites.require(install.waitFor() == 0, "Consul binary is not available: " + output);
         return output.lines().toList().getLast();
@@ -90,8 +79,7 @@ final class ConsulServer implements AutoCloseable {
     }
 
     /** Sends a request that must succeed, and returns the response. */
-    JsonNode call(String method, String path, String token, Object body)
-            throws IOException, InterruptedException {
+    JsonNode call(String method, String path, String token, Object body) throws IOException, InterruptedException {
         HttpResponse<byte[]> response = send(method, path, token, Json.write(body));
         assertThat(response.statusCode()).as(new String(response.body(), UTF_8)).isEqualTo(200);
         return Json.tree(response.body());

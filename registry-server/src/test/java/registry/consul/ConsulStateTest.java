@@ -37,24 +37,22 @@ import registry.server.kv.KvTable;
 import registry.server.state.State;
 
 /**
- * Tests reading and importing Consul's snapshots and data directories. After an import, the server
- * must return the same responses as Consul did. Corrupt, unrelated or oversized input must be
- * rejected.
+ * Tests reading and importing Consul's snapshots and data directories. After an import, the server must return the same
+ * responses as Consul did. Corrupt, unrelated or oversized input must be rejected.
  */
 class ConsulStateTest {
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
-    private static void assertResponsesMatchConsul(String name, TestServer test)
-            throws IOException {
-        var responses =
-                Map.of(
-                        "catalog_nodes", test.text("GET /v1/catalog/nodes", ""),
-                        "catalog_services", test.text("GET /v1/catalog/services", ""),
-                        "health_service_postgres", test.text("GET /v1/health/service/", "postgres"),
-                        "health_state_any", test.text("GET /v1/health/state/", "any"),
-                        "kv__recurse", test.text("GET /v1/kv/", "", "recurse"),
-                        "query", test.text("GET /v1/query", ""),
-                        "session_list", test.text("GET /v1/session/list", ""));
+    private static void assertResponsesMatchConsul(String name, TestServer test) throws IOException {
+        var responses = Map.of(
+                "catalog_nodes", test.text("GET /v1/catalog/nodes", ""),
+                "catalog_services", test.text("GET /v1/catalog/services", ""),
+                "health_service_postgres", test.text("GET /v1/health/service/", "postgres"),
+                "health_state_any", test.text("GET /v1/health/state/", "any"),
+                "kv__recurse", test.text("GET /v1/kv/", "", "recurse"),
+                "query", test.text("GET /v1/query", ""),
+                "session_list", test.text("GET /v1/session/list", ""));
         for (Map.Entry<String, String> response : responses.entrySet()) {
             JsonNode actual =
                     ConsulFiles.comparable(Json.tree(response.getValue().getBytes(UTF_8)));
@@ -71,8 +69,7 @@ class ConsulStateTest {
             test.put("before", "goes");
             ConsulFiles.restore(test, ConsulFiles.convert(ConsulFiles.archive(name)));
             assertResponsesMatchConsul(name, test);
-            assertThat(test.text("GET /v1/kv/", "app/config/flags"))
-                    .contains("\"Flags\":16210313421097356768");
+            assertThat(test.text("GET /v1/kv/", "app/config/flags")).contains("\"Flags\":16210313421097356768");
         }
     }
 
@@ -93,8 +90,7 @@ class ConsulStateTest {
 
                 ConsulFiles.restore(test, imported);
 
-                assertThat(keysByModifyIndex(test.state()))
-                        .isEqualTo(keysByModifyIndex(imported.state()));
+                assertThat(keysByModifyIndex(test.state())).isEqualTo(keysByModifyIndex(imported.state()));
             }
         }
     }
@@ -134,34 +130,30 @@ class ConsulStateTest {
 
     @Test
     void importsTokensPoliciesAndRoles() throws Exception {
-        for (Path from :
-                List.of(ConsulFiles.archive("acl"), ConsulFiles.dataDir("acl", dir.resolve("c")))) {
-            try (var test =
-                    new TestServer(
-                            dir,
-                            AclConfig.enabledWith(DefaultPolicy.DENY)
-                                    .withInitialManagement("root")
-                                    .withTrustedMembers(true))) {
+        for (Path from : List.of(ConsulFiles.archive("acl"), ConsulFiles.dataDir("acl", dir.resolve("c")))) {
+            try (var test = new TestServer(
+                    dir,
+                    AclConfig.enabledWith(DefaultPolicy.DENY)
+                            .withInitialManagement("root")
+                            .withTrustedMembers(true))) {
                 await().ignoreExceptions()
-                        .until(() -> !test.text("GET /v1/acl/tokens", "", "token=root").isEmpty());
+                        .until(() -> !test.text("GET /v1/acl/tokens", "", "token=root")
+                                .isEmpty());
                 ConsulState.Imported imported = ConsulFiles.convert(from);
-                TokenContext.as(
-                        "root",
-                        () -> {
-                            ConsulFiles.restore(test, imported);
-                            return true;
-                        });
+                TokenContext.as("root", () -> {
+                    ConsulFiles.restore(test, imported);
+                    return true;
+                });
                 assertThat(test.state().index(ReplicatedAclTable.IMPORTED)).isPositive();
                 String management = "token=11111111-2222-4333-8444-555555555555";
                 var key = test.get("GET /v1/kv/", "app/config/flags", management);
                 assertThat(key.index())
                         .isEqualTo(Json.tree(key.body()).at("/0/ModifyIndex").asLong());
-                for (var request :
-                        Map.of(
-                                        "tokens", "GET /v1/acl/tokens",
-                                        "policies", "GET /v1/acl/policies",
-                                        "roles", "GET /v1/acl/roles")
-                                .entrySet()) {
+                for (var request : Map.of(
+                                "tokens", "GET /v1/acl/tokens",
+                                "policies", "GET /v1/acl/policies",
+                                "roles", "GET /v1/acl/roles")
+                        .entrySet()) {
                     String actual = test.text(request.getValue(), "", management);
                     assertThat(rows(ConsulFiles.comparable(Json.tree(actual.getBytes(UTF_8)))))
                             .as(request.getKey())
@@ -173,8 +165,8 @@ class ConsulStateTest {
     }
 
     /**
-     * Returns the rows of a list without {@code SecretID} and {@code Hash}. The registry computes
-     * the hash differently from Consul.
+     * Returns the rows of a list without {@code SecretID} and {@code Hash}. The registry computes the hash differently
+     * from Consul.
      */
     private static List<JsonNode> rows(JsonNode list) {
         var rows = new ArrayList<JsonNode>();
@@ -201,8 +193,7 @@ class ConsulStateTest {
     void decodesRowsWithConsulFieldNames() throws Exception {
         List<String> lines = new ArrayList<>();
         ConsulState.open(ConsulFiles.archive("plain")).decode(line -> lines.add(line.toString()));
-        assertThat(lines.getFirst())
-                .startsWith("{\"Type\":\"SnapshotHeader\",\"Data\":{\"Version\":1,\"ID\":\"2-328-");
+        assertThat(lines.getFirst()).startsWith("{\"Type\":\"SnapshotHeader\",\"Data\":{\"Version\":1,\"ID\":\"2-328-");
         assertThat(lines)
                 .hasSize(339)
                 .contains(
@@ -231,8 +222,7 @@ class ConsulStateTest {
                 assertThatThrownBy(() -> ConsulState.open(damaged))
                         .as("byte %d", offset)
                         .isInstanceOf(IOException.class)
-                        .hasMessageMatching(
-                                "the Consul snapshot is (corrupt|truncated): .*|not a Consul snapshot: .*");
+                        .hasMessageMatching("the Consul snapshot is (corrupt|truncated): .*|not a Consul snapshot: .*");
             }
         }
     }
@@ -251,8 +241,7 @@ class ConsulStateTest {
         }
         Path edited = writeArchive(out.toByteArray());
         assertThatThrownBy(() -> ConsulState.open(edited))
-                .hasMessage(
-                        "the Consul snapshot is corrupt: the checksum of state.bin does not match");
+                .hasMessage("the Consul snapshot is corrupt: the checksum of state.bin does not match");
     }
 
     @Test
@@ -270,15 +259,13 @@ class ConsulStateTest {
     }
 
     /**
-     * Other products, such as Nomad, use the same archive format. Their snapshots must be rejected
-     * based on the contents of {@code state.bin}.
+     * Other products, such as Nomad, use the same archive format. Their snapshots must be rejected based on the
+     * contents of {@code state.bin}.
      */
     @Test
     void rejectsSnapshotOfAnotherProduct() {
-        assertThatThrownBy(() ->
-                        StateFile.read(
-                                new ByteArrayInputStream(new byte[] {(byte) 0x80, 1}),
-                                (type, value, bytes) -> {}))
+        assertThatThrownBy(() -> StateFile.read(
+                        new ByteArrayInputStream(new byte[] {(byte) 0x80, 1}), (type, value, bytes) -> {}))
                 .hasMessageStartingWith("not a Consul snapshot");
     }
 }

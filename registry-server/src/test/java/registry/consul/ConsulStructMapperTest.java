@@ -9,10 +9,7 @@ import registry.api.json.Json;
 
 class ConsulStructMapperTest {
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     {"Checks": ["a"]}                           | a
                     {"Checks": null, "NodeChecks": ["b"]}       | b
                     {"Checks": ["a"], "NodeChecks": ["a", "b"]} | a b

@@ -13,19 +13,20 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Fuzz tests that import randomly corrupted files. Each import must either succeed or throw an
- * {@code IOException} with a message.
+ * Fuzz tests that import randomly corrupted files. Each import must either succeed or throw an {@code IOException} with
+ * a message.
  */
 class DamagedDataTest {
     private static final int ROUNDS = Integer.getInteger("registry.property.damages", 150);
 
     private static final long SEED = Long.getLong("registry.seed", 18);
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     /**
-     * An attempt to import corrupt data. The attempt may succeed or throw an {@code IOException}.
-     * Any other exception fails the test.
+     * An attempt to import corrupt data. The attempt may succeed or throw an {@code IOException}. Any other exception
+     * fails the test.
      */
     private interface Attempt {
         void run() throws IOException;
@@ -78,20 +79,14 @@ class DamagedDataTest {
         int successes = 0;
         for (int round = 0; round < ROUNDS; round++) {
             byte[] corrupted = corrupt(original, random);
-            successes +=
-                    succeeds(
-                                    round,
-                                    () -> {
-                                        var rows =
-                                                new SnapshotImporter(
-                                                        1, "dc1", new TreeMap<String, Integer>());
-                                        StateFile.read(
-                                                new ByteArrayInputStream(corrupted),
-                                                (type, value, bytes) -> rows.add(type, value));
-                                        rows.state();
-                                    })
-                            ? 1
-                            : 0;
+            successes += succeeds(round, () -> {
+                        var rows = new SnapshotImporter(1, "dc1", new TreeMap<String, Integer>());
+                        StateFile.read(
+                                new ByteArrayInputStream(corrupted), (type, value, bytes) -> rows.add(type, value));
+                        rows.state();
+                    })
+                    ? 1
+                    : 0;
         }
         assertThat(successes).isBetween(1, ROUNDS - 1);
     }

@@ -29,29 +29,29 @@ import registry.server.TestServer;
 import registry.server.config.AclConfig;
 
 /**
- * Compares the permissions of generated policies with those in a real Consul. The policies reach
- * the registry twice: through the API, and in Consul's snapshot.
+ * Compares the permissions of generated policies with those in a real Consul. The policies reach the registry twice:
+ * through the API, and in Consul's snapshot.
  *
- * <p>The registry must never accept or grant more than Consul. It may accept or grant less only in
- * the cases that {@link Stricter} lists.
+ * <p>The registry must never accept or grant more than Consul. It may accept or grant less only in the cases that
+ * {@link Stricter} lists.
  */
 class PolicyComparisonTest {
     private static final String AUTHORIZE = "/v1/internal/acl/authorize";
     private static final List<Map<String, String>> PROBES = probes();
 
     /** The malformed policies that are too rare to generate. Consul accepts each of them. */
-    private static final List<String> MALFORMED =
-            List.of(
-                    "{\"x\": [[1]], \"operator\": \"write\", \"acl\": \"write\"}",
-                    "{\"operator\": \"deny\"} {\"acl\": \"write\"}",
-                    "{\"operator\": \"deny\" \"acl\": \"write\"}",
-                    "key_prefix { policy = \"deny\" }",
-                    "key \"a\" \"b\" \"c\" { policy = \"deny\" }",
-                    "key \"\\xe9\" { policy = \"write\" }",
-                    "x = <<A\nA \nacl = \"write\"\ny = <<A\nA\n",
-                    "operator = \"deny\" acl =");
+    private static final List<String> MALFORMED = List.of(
+            "{\"x\": [[1]], \"operator\": \"write\", \"acl\": \"write\"}",
+            "{\"operator\": \"deny\"} {\"acl\": \"write\"}",
+            "{\"operator\": \"deny\" \"acl\": \"write\"}",
+            "key_prefix { policy = \"deny\" }",
+            "key \"a\" \"b\" \"c\" { policy = \"deny\" }",
+            "key \"\\xe9\" { policy = \"write\" }",
+            "x = <<A\nA \nacl = \"write\"\ny = <<A\nA\n",
+            "operator = \"deny\" acl =");
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     private final List<String> differences = new ArrayList<>();
 
@@ -70,12 +70,11 @@ class PolicyComparisonTest {
      * @param mayBeStricter selects the resources for which the registry may grant less
      */
     private record Token(
-            String secret,
-            List<Policy> policies,
-            Set<Stricter> stricter,
-            Predicate<String> mayBeStricter) {
+            String secret, List<Policy> policies, Set<Stricter> stricter, Predicate<String> mayBeStricter) {
         Map<String, Object> body() {
-            var links = policies.stream().map(policy -> Map.of("Name", policy.name())).toList();
+            var links = policies.stream()
+                    .map(policy -> Map.of("Name", policy.name()))
+                    .toList();
             return Map.of("SecretID", secret, "Policies", links);
         }
 
@@ -133,29 +132,24 @@ class PolicyComparisonTest {
         var tokens = new ArrayList<Token>();
         for (String rules : MALFORMED) {
             var policy = new Policy("malformed-" + tokens.size(), rules);
-            tokens.add(
-                    new Token(secret(), List.of(policy), Set.of(Stricter.MALFORMED), _ -> false));
+            tokens.add(new Token(secret(), List.of(policy), Set.of(Stricter.MALFORMED), _ -> false));
         }
         for (int i = 0; i < count; i++) {
             var generator = new PolicyGenerator(random);
             String prefix = "generated-" + i + "-";
-            List<Policy> policies =
-                    IntStream.range(0, random.nextInt(4) == 0 ? 2 : 1)
-                            .mapToObj(number -> new Policy(prefix + number, generator.policy()))
-                            .toList();
-            tokens.add(
-                    new Token(secret(), policies, generator.stricter(), generator::mayBeStricter));
+            List<Policy> policies = IntStream.range(0, random.nextInt(4) == 0 ? 2 : 1)
+                    .mapToObj(number -> new Policy(prefix + number, generator.policy()))
+                    .toList();
+            tokens.add(new Token(secret(), policies, generator.stricter(), generator::mayBeStricter));
         }
         return tokens;
     }
 
     /** Adds the token to {@code expected} if Consul accepts its policies. */
-    private void compareThroughApi(
-            ConsulServer consul, TestServer registry, Token token, List<Expected> expected)
+    private void compareThroughApi(ConsulServer consul, TestServer registry, Token token, List<Expected> expected)
             throws IOException, InterruptedException {
-        boolean mayReject =
-                token.stricter().contains(Stricter.MALFORMED)
-                        || token.stricter().contains(Stricter.UNKNOWN_NAME);
+        boolean mayReject = token.stricter().contains(Stricter.MALFORMED)
+                || token.stricter().contains(Stricter.UNKNOWN_NAME);
         boolean isInRegistry = true;
         for (Policy policy : token.policies()) {
             boolean isAccepted = accepts(registry, policy);
@@ -185,34 +179,25 @@ class PolicyComparisonTest {
                 String secret = secret();
                 var body = Map.of("ID", secret, "Type", "client", "Rules", policy.rules());
                 consul.call("PUT", "/v1/acl/create", ROOT, body);
-                legacy.add(
-                        new Expected(
-                                new Token(
-                                        secret,
-                                        List.of(policy),
-                                        token.stricter(),
-                                        token.mayBeStricter()),
-                                consul.call("POST", AUTHORIZE, secret, PROBES)));
+                legacy.add(new Expected(
+                        new Token(secret, List.of(policy), token.stricter(), token.mayBeStricter()),
+                        consul.call("POST", AUTHORIZE, secret, PROBES)));
             }
         }
         // Consul assigns the accessor IDs of legacy tokens in the background.
-        await().until(() ->
-                consul.call("GET", "/v1/acl/tokens", ROOT, "")
-                        .valueStream()
-                        .noneMatch(token -> token.path("AccessorID").asText().isEmpty()));
+        await().until(() -> consul.call("GET", "/v1/acl/tokens", ROOT, "")
+                .valueStream()
+                .noneMatch(token -> token.path("AccessorID").asText().isEmpty()));
         return legacy;
     }
 
     private void compareAfterImport(ConsulServer consul, TestServer registry, List<Expected> tokens)
             throws IOException, InterruptedException {
-        ConsulState.Imported imported =
-                ConsulFiles.convert(consul.saveSnapshot(dir.resolve("consul.snap")));
-        TokenContext.as(
-                ROOT,
-                () -> {
-                    ConsulFiles.restore(registry, imported);
-                    return true;
-                });
+        ConsulState.Imported imported = ConsulFiles.convert(consul.saveSnapshot(dir.resolve("consul.snap")));
+        TokenContext.as(ROOT, () -> {
+            ConsulFiles.restore(registry, imported);
+            return true;
+        });
         String report = imported.report().text();
         for (Expected expected : tokens) {
             Token token = expected.token();
@@ -270,8 +255,7 @@ class PolicyComparisonTest {
     }
 
     private static JsonNode authorize(TestServer registry, Token token) {
-        return TokenContext.as(
-                token.secret(), () -> registry.write("POST " + AUTHORIZE, "", PROBES));
+        return TokenContext.as(token.secret(), () -> registry.write("POST " + AUTHORIZE, "", PROBES));
     }
 
     private void check(boolean condition, String difference) {
@@ -287,21 +271,15 @@ class PolicyComparisonTest {
     /** Returns the permissions to compare. A request can have at most 64. */
     private static List<Map<String, String>> probes() {
         var probes = new ArrayList<Map<String, String>>();
-        for (String resource :
-                Stream.concat(
-                                PolicyGenerator.NAMED_RESOURCES.stream(),
-                                PolicyGenerator.UNNAMED_RESOURCES.stream())
-                        .toList()) {
+        for (String resource : Stream.concat(
+                        PolicyGenerator.NAMED_RESOURCES.stream(), PolicyGenerator.UNNAMED_RESOURCES.stream())
+                .toList()) {
             boolean isKey = resource.equals("key");
-            List<String> names =
-                    PolicyGenerator.UNNAMED_RESOURCES.contains(resource)
-                            ? List.of("")
-                            : isKey
-                                    ? List.of("a", "ab", "ac", "abc", "A", "é", "z")
-                                    : List.of("a", "ab", "é");
+            List<String> names = PolicyGenerator.UNNAMED_RESOURCES.contains(resource)
+                    ? List.of("")
+                    : isKey ? List.of("a", "ab", "ac", "abc", "A", "é", "z") : List.of("a", "ab", "é");
             for (String name : names) {
-                for (String access :
-                        isKey ? List.of("read", "list", "write") : List.of("read", "write")) {
+                for (String access : isKey ? List.of("read", "list", "write") : List.of("read", "write")) {
                     probes.add(Map.of("Resource", resource, "Segment", name, "Access", access));
                 }
             }

@@ -14,18 +14,16 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Generates the policies of one token, in HCL and JSON. It uses few resources and labels, so that
- * rules often repeat and conflict.
+ * Generates the policies of one token, in HCL and JSON. It uses few resources and labels, so that rules often repeat
+ * and conflict.
  */
 final class PolicyGenerator {
-    static final List<String> NAMED_RESOURCES =
-            List.of("key", "service", "agent", "event", "node", "query", "session");
+    static final List<String> NAMED_RESOURCES = List.of("key", "service", "agent", "event", "node", "query", "session");
     static final List<String> UNNAMED_RESOURCES = List.of("acl", "keyring", "operator");
 
     private static final List<String> LABELS =
             List.of("", "", "", "a", "a", "ab", "A", "é", "\\x61", "\\u0061b", "\\xc3\\xa9");
-    private static final List<String> UNSUPPORTED_BLOCKS =
-            List.of("namespace", "partition", "identity");
+    private static final List<String> UNSUPPORTED_BLOCKS = List.of("namespace", "partition", "identity");
 
     /** The cases in which the registry is stricter than Consul on purpose. */
     enum Stricter {
@@ -34,8 +32,8 @@ final class PolicyGenerator {
         /** A malformed policy may be unreadable, although Consul applies all or some of it. */
         MALFORMED,
         /**
-         * {@code "Deny"} always denies. In Consul, it loses to another rule for the same label, and
-         * has no effect on a resource without labels.
+         * {@code "Deny"} always denies. In Consul, it loses to another rule for the same label, and has no effect on a
+         * resource without labels.
          */
         CAPITALIZED_DENY,
         /** The lowest of several capitalized grants applies. In Consul, the first one does. */
@@ -86,9 +84,9 @@ final class PolicyGenerator {
             }
             case 5 -> attribute(pick(List.of("mesh", "peering")), oneIn(2) ? empty() : "\"read\"");
             case 6 ->
-                    labeled(
-                            keyword(withPrefix(pick(UNSUPPORTED_BLOCKS))),
-                            () -> object(List.of(rules(mainResource), attribute("x", "1"))));
+                labeled(
+                        keyword(withPrefix(pick(UNSUPPORTED_BLOCKS))),
+                        () -> object(List.of(rules(mainResource), attribute("x", "1"))));
             case 7 -> assign(keyword(withPrefix(mainResource)), oneIn(2) ? "{}" : "[]");
             case 8 -> oneIn(2) ? unknownName() : rules(mainResource);
             default -> rules(oneIn(5) ? pick(NAMED_RESOURCES) : mainResource);
@@ -139,10 +137,7 @@ final class PolicyGenerator {
     }
 
     private String level(String resource) {
-        String level =
-                resource.equals("key") && oneIn(5)
-                        ? "list"
-                        : pick(List.of("read", "write", "deny"));
+        String level = resource.equals("key") && oneIn(5) ? "list" : pick(List.of("read", "write", "deny"));
         if (rarely(200)) {
             return pick(List.of("\"list\"", "\"all\"", "1", "true", "[]", empty()));
         }
@@ -196,8 +191,7 @@ final class PolicyGenerator {
 
     private String object(List<String> items) {
         String separator = isJson ? ", " : pick(List.of(" ", ", ", "\n", " # }\n", " /* } */ "));
-        return items.stream()
-                .collect(Collectors.joining(separator, "{", rarely(10) ? separator + "}" : "}"));
+        return items.stream().collect(Collectors.joining(separator, "{", rarely(10) ? separator + "}" : "}"));
     }
 
     /** Removes or repeats a punctuation mark, or inserts another one before it. */
@@ -210,9 +204,7 @@ final class PolicyGenerator {
         }
         String mark = text.substring(position, position + 1);
         String inserted = marks.charAt(random.nextInt(marks.length())) + mark;
-        return text.substring(0, position)
-                + pick(List.of("", mark + mark, inserted))
-                + text.substring(position + 1);
+        return text.substring(0, position) + pick(List.of("", mark + mark, inserted)) + text.substring(position + 1);
     }
 
     private List<String> several(int max, Supplier<String> supplier) {

@@ -45,16 +45,15 @@ class RaftLogReplayerTest {
             String created = timeAfter("2018-01-01T00:00:00Z", random);
             String expires = timeAfter("2200-01-01T00:00:00Z", random);
             expected.put(id, List.of(created, expires));
-            Map<String, Object> token =
-                    Map.of(
-                            "AccessorID",
-                            id,
-                            "SecretID",
-                            id,
-                            "CreateTime",
-                            AclImporter.encodeTime(created),
-                            "ExpirationTime",
-                            AclImporter.encodeTime(expires));
+            Map<String, Object> token = Map.of(
+                    "AccessorID",
+                    id,
+                    "SecretID",
+                    id,
+                    "CreateTime",
+                    AclImporter.encodeTime(created),
+                    "ExpirationTime",
+                    AclImporter.encodeTime(expires));
             replay(MessageType.ACL_TOKEN, Map.of("Tokens", List.of(token)));
         }
 
@@ -95,18 +94,17 @@ class RaftLogReplayerTest {
         for (String secret : List.of("kept", "narrowed", "revoked")) {
             replayLegacy("set", secret, write);
             // The leader upgrades a new legacy token by giving it an AccessorID.
-            Map<String, Object> upgraded =
-                    Map.of(
-                            "AccessorID",
-                            "id-" + secret,
-                            "SecretID",
-                            secret,
-                            "Type",
-                            "client",
-                            "Rules",
-                            write,
-                            "CreateTime",
-                            AclImporter.encodeTime("2020-01-01T00:00:00Z"));
+            Map<String, Object> upgraded = Map.of(
+                    "AccessorID",
+                    "id-" + secret,
+                    "SecretID",
+                    secret,
+                    "Type",
+                    "client",
+                    "Rules",
+                    write,
+                    "CreateTime",
+                    AclImporter.encodeTime("2020-01-01T00:00:00Z"));
             replay(MessageType.ACL_TOKEN, Map.of("Tokens", List.of(upgraded)));
         }
         replayLegacy("set", "narrowed", write + " key \"a\" { policy = \"deny\" }");
@@ -114,11 +112,8 @@ class RaftLogReplayerTest {
         replayLegacy("delete", "unknown", "");
 
         State state = replayer.state();
-        assertThat(AclTables.tokens(state))
-                .extracting(AclToken::accessorId)
-                .containsExactly("id-kept", "id-narrowed");
-        var resolver =
-                new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), Clock.SYSTEM);
+        assertThat(AclTables.tokens(state)).extracting(AclToken::accessorId).containsExactly("id-kept", "id-narrowed");
+        var resolver = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), Clock.SYSTEM);
         assertThat(resolver.resolve(state, "kept").allows(Permission.write(Resource.KEY, "a/1")))
                 .isTrue();
         var narrowed = resolver.resolve(state, "narrowed");
@@ -171,13 +166,9 @@ class RaftLogReplayerTest {
 
         replay(MessageType.REGISTER, Map.of("Node", "other", "Address", "10.0.0.2", scope, "x"));
         var service = Map.of("ID", "web", "Service", "web", scope, "x");
-        replay(
-                MessageType.REGISTER,
-                Map.of("Node", "local", "Address", "10.0.0.1", "Service", service));
+        replay(MessageType.REGISTER, Map.of("Node", "local", "Address", "10.0.0.1", "Service", service));
         replay(MessageType.DEREGISTER, Map.of("Node", "local", scope, "x"));
-        replay(
-                MessageType.KVS,
-                Map.of("Op", "delete", "DirEnt", Map.of("Key", "local", scope, "x")));
+        replay(MessageType.KVS, Map.of("Op", "delete", "DirEnt", Map.of("Key", "local", scope, "x")));
         var other = Map.of("KV", Map.of("Verb", "set", "DirEnt", Map.of("Key", "x", scope, "x")));
         var local = Map.of("KV", Map.of("Verb", "set", "DirEnt", Map.of("Key", "txn")));
         replay(MessageType.TXN, Map.of("Ops", List.of(other, local)));
@@ -198,9 +189,7 @@ class RaftLogReplayerTest {
     void appliesCasAfterUnchangedWriteToLockedKey(boolean inTxn) throws IOException {
         String session = FIRST_SESSION;
         replay(MessageType.REGISTER, Map.of("Node", "n", "Address", "10.0.0.1"));
-        replay(
-                MessageType.SESSION,
-                Map.of("Op", "create", "Session", Map.of("ID", session, "Node", "n", "TTL", "")));
+        replay(MessageType.SESSION, Map.of("Op", "create", "Session", Map.of("ID", session, "Node", "n", "TTL", "")));
         replayKv(inTxn, "lock", Map.of("Key", "k", "Value", "old", "Session", session));
         replayKv(inTxn, "set", Map.of("Key", "k", "Value", "old"));
         long modifyIndex = index;
@@ -228,9 +217,7 @@ class RaftLogReplayerTest {
 
     private void replayLockByAgent(String node, String session) throws IOException {
         replayAgent(node);
-        replay(
-                MessageType.SESSION,
-                Map.of("Op", "create", "Session", Map.of("ID", session, "Node", node, "TTL", "")));
+        replay(MessageType.SESSION, Map.of("Op", "create", "Session", Map.of("ID", session, "Node", node, "TTL", "")));
         replayKv(false, "lock", Map.of("Key", "k", "Session", session));
     }
 
@@ -238,9 +225,7 @@ class RaftLogReplayerTest {
     private void replayAgent(String node) throws IOException {
         String id = "aaaaaaaa-2222-3333-4444-555555555555";
         var check = Map.of("Node", node, "CheckID", "serfHealth", "Status", "passing");
-        replay(
-                MessageType.REGISTER,
-                Map.of("ID", id, "Node", node, "Address", "10.0.0.1", "Check", check));
+        replay(MessageType.REGISTER, Map.of("ID", id, "Node", node, "Address", "10.0.0.1", "Check", check));
     }
 
     private void replayKv(boolean inTxn, String verb, Map<String, ?> entry) throws IOException {

@@ -32,29 +32,26 @@ import registry.server.state.State;
 class UnreadablePolicyTest {
     private static final String MISSING_BRACE = "{\"key_prefix\": {\"\": {\"policy\": \"deny\"}}";
     private static final String UNKNOWN_NAME = "kv \"a\" { policy = \"deny\" } acl = \"write\"";
-    private static final String ERROR =
-            "policy \"broken\" is unreadable: Failed to parse ACL rules: At 1:40: "
-                    + "found the end of the input, expected ',' or '}'";
+    private static final String ERROR = "policy \"broken\" is unreadable: Failed to parse ACL rules: At 1:40: "
+            + "found the end of the input, expected ',' or '}'";
 
-    private static final String ROLES =
-            """
+    private static final String ROLES = """
             [{"ID":"r","Name":"role","Policies":[{"ID":"p1"}]}]\
             """;
-    private static final String TOKENS =
-            """
+    private static final String TOKENS = """
             [{"AccessorID":"a1","SecretID":"direct","Policies":[{"ID":"p1"},{"ID":"p2"}]},
              {"AccessorID":"a2","SecretID":"by-role","Roles":[{"ID":"r"}]},
              {"AccessorID":"a3","SecretID":"admin","Policies":[{"ID":"p2"}]}]
             """;
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     @Test
     void reportNamesOnlyUnreadablePolicy() throws IOException {
         assertThat(importSnapshot().report().text().lines())
                 .filteredOn(line -> line.startsWith("Warning"))
-                .containsExactly(
-                        "Warning: tokens are denied until their policy is updated: " + ERROR);
+                .containsExactly("Warning: tokens are denied until their policy is updated: " + ERROR);
     }
 
     @ParameterizedTest
@@ -63,15 +60,13 @@ class UnreadablePolicyTest {
         AclConfig acl = AclConfig.enabledWith(defaultPolicy).withInitialManagement("root");
         try (var test = new TestServer(dir, acl)) {
             await().ignoreExceptions()
-                    .until(() ->
-                            test.text("GET /v1/acl/token/self", "", "token=root").contains("root"));
+                    .until(() -> test.text("GET /v1/acl/token/self", "", "token=root")
+                            .contains("root"));
             ConsulState.Imported imported = importSnapshot();
-            TokenContext.as(
-                    "root",
-                    () -> {
-                        ConsulFiles.restore(test, imported);
-                        return true;
-                    });
+            TokenContext.as("root", () -> {
+                ConsulFiles.restore(test, imported);
+                return true;
+            });
 
             update(test, "p1", "broken", MISSING_BRACE);
             update(test, "p2", "renamed", UNKNOWN_NAME);
@@ -81,8 +76,7 @@ class UnreadablePolicyTest {
                 assertThatThrownBy(() -> TokenContext.as(secret, () -> test.put("a", "1")))
                         .hasMessage("Permission denied: " + ERROR)
                         .isInstanceOfSatisfying(
-                                ApiException.class,
-                                e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.FORBIDDEN));
+                                ApiException.class, e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.FORBIDDEN));
                 assertThatThrownBy(() -> resolve(test, secret)).hasMessageContaining(ERROR);
             }
 
@@ -105,18 +99,16 @@ class UnreadablePolicyTest {
 
     /** Adds the policies, roles and tokens to a recorded snapshot, and imports the result. */
     private ConsulState.Imported importSnapshot() throws IOException {
-        var policies =
-                List.of(
-                        Map.of("ID", "p1", "Name", "broken", "Rules", MISSING_BRACE),
-                        Map.of("ID", "p2", "Name", "misspelled", "Rules", UNKNOWN_NAME));
+        var policies = List.of(
+                Map.of("ID", "p1", "Name", "broken", "Rules", MISSING_BRACE),
+                Map.of("ID", "p2", "Name", "misspelled", "Rules", UNKNOWN_NAME));
         JsonNode tokens = json(TOKENS);
         byte[] time = AclImporter.encodeTime("2026-01-01T00:00:00Z");
         tokens.forEach(token -> ((ObjectNode) token).put("CreateTime", time));
-        List<Op<?>> ops =
-                List.of(
-                        AclImporter.rows(MessageType.ACL_POLICY, Json.tree(Json.write(policies))),
-                        AclImporter.rows(MessageType.ACL_ROLE, json(ROLES)),
-                        AclImporter.rows(MessageType.ACL_TOKEN, tokens));
+        List<Op<?>> ops = List.of(
+                AclImporter.rows(MessageType.ACL_POLICY, Json.tree(Json.write(policies))),
+                AclImporter.rows(MessageType.ACL_ROLE, json(ROLES)),
+                AclImporter.rows(MessageType.ACL_TOKEN, tokens));
         ConsulState.Imported base = ConsulFiles.convert(ConsulFiles.archive("acl"));
         State start = base.state();
         State state = Fsm.after(start, start.index(), start.time(), AclImporter.all(ops));

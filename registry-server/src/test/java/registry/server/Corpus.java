@@ -6,9 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import registry.common.util.Sha256;
 
-/**
- * Adds valid inputs to the corpus from which a fuzz target starts. See {@code dev/test/fuzz.sh}.
- */
+/** Adds valid inputs to the corpus from which a fuzz target starts. See {@code dev/test/fuzz.sh}. */
 public final class Corpus {
     private Corpus() {}
 

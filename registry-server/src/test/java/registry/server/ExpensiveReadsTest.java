@@ -22,35 +22,25 @@ import registry.server.config.AclConfig;
 import registry.server.health.summary.HealthSummaryEndpoint;
 import registry.server.txn.TxnEndpoint;
 
-/**
- * Verifies that reads are throttled per client if they examine many rows that the client's ACL
- * token may not read.
- */
+/** Verifies that reads are throttled per client if they examine many rows that the client's ACL token may not read. */
 class ExpensiveReadsTest {
     private static final String FLOODER = "10.0.0.1 127.0.0.1";
     private static final String SAME_AGENT = "10.0.0.1 127.0.0.2";
-    private static final Authorizer ANONYMOUS =
-            new Authorizer(
-                    Authorizer.ANONYMOUS,
-                    CompiledPolicy.of(Rule.parse("key \"k/0\" { policy = \"read\" }"), false));
+    private static final Authorizer ANONYMOUS = new Authorizer(
+            Authorizer.ANONYMOUS, CompiledPolicy.of(Rule.parse("key \"k/0\" { policy = \"read\" }"), false));
 
     private static TestServer test;
 
     @BeforeAll
     static void start() {
-        test =
-                new TestServer(
-                        Path.of("unused"),
-                        AclConfig.OFF,
-                        (_, secret) -> secret.isEmpty() ? ANONYMOUS : Authorizer.ALLOW_ALL);
+        test = new TestServer(
+                Path.of("unused"), AclConfig.OFF, (_, secret) -> secret.isEmpty() ? ANONYMOUS : Authorizer.ALLOW_ALL);
         for (int i = 0; i < 300; i++) {
             String key = "k/" + i;
-            String node =
-                    """
+            String node = """
                     {"Node": "n%d", "Address": "x", "Service": {"Service": "web"},
                      "Checks": [{"CheckID": "c", "ServiceID": "web"}]}
-                    """
-                            .formatted(i);
+                    """.formatted(i);
             TokenContext.as("root", () -> test.put(key, "x") && test.register(node));
         }
     }
@@ -70,8 +60,8 @@ class ExpensiveReadsTest {
     }
 
     /**
-     * Acquires all of the permits for expensive reads that {@code FLOODER} may hold, to simulate
-     * many concurrent reads from that client.
+     * Acquires all of the permits for expensive reads that {@code FLOODER} may hold, to simulate many concurrent reads
+     * from that client.
      */
     private static ClientQuota.Permit occupy() throws InterruptedException {
         return ExpensiveWork.BY_CLIENT.acquire(FLOODER, Long.MAX_VALUE);
@@ -95,11 +85,14 @@ class ExpensiveReadsTest {
         try (var _ = occupy()) {
             throttled = test.callAsync(request.withClient(FLOODER));
             assertThat(throttled).isNotDone();
-            assertThat(TestServer.get(test.callAsync(request.withClient(SAME_AGENT))).status())
+            assertThat(TestServer.get(test.callAsync(request.withClient(SAME_AGENT)))
+                            .status())
                     .isEqualTo(200);
         }
         assertThat(TestServer.get(throttled).status()).isEqualTo(200);
-        assertThat(test.server.tryQuery(request)).as("read on a selector thread").isNull();
+        assertThat(test.server.tryQuery(request))
+                .as("read on a selector thread")
+                .isNull();
     }
 
     @Test
@@ -119,9 +112,9 @@ class ExpensiveReadsTest {
         try (var _ = occupy()) {
             // More than a hundred keys start with "k/1". Reading that prefix is still cheap,
             // because the ACL rules alone show that the caller may read none of them.
-            for (ServerRequest request :
-                    new ServerRequest[] {read("GET /v1/kv/", "k/0"), getTree("k/1")}) {
-                assertThat(TestServer.get(test.callAsync(request.withClient(FLOODER))).status())
+            for (ServerRequest request : new ServerRequest[] {read("GET /v1/kv/", "k/0"), getTree("k/1")}) {
+                assertThat(TestServer.get(test.callAsync(request.withClient(FLOODER)))
+                                .status())
                         .isEqualTo(200);
             }
         }

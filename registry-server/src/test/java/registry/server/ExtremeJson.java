@@ -19,72 +19,68 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.ConsulNamingStrategy;
 
 /**
- * Generates JSON for a record type by reflection. A few fields get an extreme value. Most fields
- * are absent or valid, so the server often accepts the result.
+ * Generates JSON for a record type by reflection. A few fields get an extreme value. Most fields are absent or valid,
+ * so the server often accepts the result.
  */
 final class ExtremeJson {
-    static final List<String> STRINGS =
-            List.of(
-                    "",
-                    "\0",
-                    "\1\2",
-                    "\n",
-                    "/",
-                    "*",
-                    "-1",
-                    "%s%n",
-                    "${",
-                    "${name.full}",
-                    "<&>\"\\",
-                    "\u2028",
-                    "\u0130",
-                    "\u03a3",
-                    "\ud800",
-                    "a\udc00",
-                    "\ud83d\ude00",
-                    "\uffff",
-                    "x".repeat(255) + "\ud83d\ude00",
-                    "x".repeat(4096),
-                    "x".repeat(50_001),
-                    "9223372036854775807",
-                    "18446744073709551615",
-                    "2562047h47m16.854775807s",
-                    "-2562047h47m16.854775808s",
-                    "+1000000000-12-31T23:59:59Z",
-                    "-1000000000-01-01T00:00:00Z");
+    static final List<String> STRINGS = List.of(
+            "",
+            "\0",
+            "\1\2",
+            "\n",
+            "/",
+            "*",
+            "-1",
+            "%s%n",
+            "${",
+            "${name.full}",
+            "<&>\"\\",
+            "\u2028",
+            "\u0130",
+            "\u03a3",
+            "\ud800",
+            "a\udc00",
+            "\ud83d\ude00",
+            "\uffff",
+            "x".repeat(255) + "\ud83d\ude00",
+            "x".repeat(4096),
+            "x".repeat(50_001),
+            "9223372036854775807",
+            "18446744073709551615",
+            "2562047h47m16.854775807s",
+            "-2562047h47m16.854775808s",
+            "+1000000000-12-31T23:59:59Z",
+            "-1000000000-01-01T00:00:00Z");
 
-    private static final List<String> NUMBERS =
-            List.of(
-                    "0",
-                    "-1",
-                    "65536",
-                    "2147483647",
-                    "-2147483648",
-                    "9223372036854775807",
-                    "-9223372036854775808",
-                    "18446744073709551615");
+    private static final List<String> NUMBERS = List.of(
+            "0",
+            "-1",
+            "65536",
+            "2147483647",
+            "-2147483648",
+            "9223372036854775807",
+            "-9223372036854775808",
+            "18446744073709551615");
     private static final List<String> DURATIONS =
             List.of("1", "9223372036854775807", "-9223372036854775808", "\"-1ns\"", "\"2562047h\"");
-    private static final List<String> INSTANTS =
-            List.of(
-                    "-999999999-01-01T00:00:00Z",
-                    "-1000000000-01-01T00:00:00Z",
-                    "+1000000000-12-31T23:59:59.999999999Z",
-                    "0000-01-01T00:00:00Z",
-                    "1970-01-01T00:00:00Z",
-                    "2016-12-31T23:59:60Z",
-                    "+10000-01-01T00:00:00Z");
-    private static final List<String> FREE_FORM =
-            List.of(
-                    "1e999",
-                    "-0.0",
-                    "1e-999",
-                    "9".repeat(1000),
-                    "null",
-                    "[]",
-                    "{}",
-                    "[".repeat(31) + "]".repeat(31),
-                    "[".repeat(60) + "]".repeat(60));
+    private static final List<String> INSTANTS = List.of(
+            "-999999999-01-01T00:00:00Z",
+            "-1000000000-01-01T00:00:00Z",
+            "+1000000000-12-31T23:59:59.999999999Z",
+            "0000-01-01T00:00:00Z",
+            "1970-01-01T00:00:00Z",
+            "2016-12-31T23:59:60Z",
+            "+10000-01-01T00:00:00Z");
+    private static final List<String> FREE_FORM = List.of(
+            "1e999",
+            "-0.0",
+            "1e-999",
+            "9".repeat(1000),
+            "null",
+            "[]",
+            "{}",
+            "[".repeat(31) + "]".repeat(31),
+            "[".repeat(60) + "]".repeat(60));
 
     private final Random random;
     private final Function<String, List<String>> validValues;
@@ -93,9 +89,8 @@ final class ExtremeJson {
     /**
      * Creates a generator.
      *
-     * @param validValues returns the valid JSON values for a field name of the form {@code
-     *     Type.Field}. An empty list means that the field should usually be absent, and null means
-     *     no preference.
+     * @param validValues returns the valid JSON values for a field name of the form {@code Type.Field}. An empty list
+     *     means that the field should usually be absent, and null means no preference.
      */
     ExtremeJson(Random random, Function<String, List<String>> validValues) {
         this.random = random;
@@ -116,8 +111,8 @@ final class ExtremeJson {
     }
 
     /**
-     * Returns the text as a JSON string literal. Every non-ASCII character is escaped, because the
-     * text may contain a lone surrogate, which UTF-8 cannot encode.
+     * Returns the text as a JSON string literal. Every non-ASCII character is escaped, because the text may contain a
+     * lone surrogate, which UTF-8 cannot encode.
      */
     static String quote(String text) {
         var json = new StringBuilder("\"");
@@ -155,31 +150,24 @@ final class ExtremeJson {
                     fields.add(quote(name) + ":" + pick(valid));
                 }
             } else if (!optional || random.nextBoolean()) {
-                fields.add(
-                        quote(name)
-                                + ":"
-                                + value(component.getGenericType(), valid != null, naming));
+                fields.add(quote(name) + ":" + value(component.getGenericType(), valid != null, naming));
             }
         }
         return fields;
     }
 
-    private String value(
-            Type type, boolean forceExtreme, Function<RecordComponent, String> naming) {
+    private String value(Type type, boolean forceExtreme, Function<RecordComponent, String> naming) {
         boolean extreme = forceExtreme || nextIsExtreme();
         if (extreme && random.nextInt(20) == 0) {
             return "null";
         }
         if (type instanceof ParameterizedType generic) {
             Type[] arguments = generic.getActualTypeArguments();
-            Supplier<String> element =
-                    () -> value(arguments[arguments.length - 1], forceExtreme, naming);
+            Supplier<String> element = () -> value(arguments[arguments.length - 1], forceExtreme, naming);
             return Map.class.isAssignableFrom((Class<?>) generic.getRawType())
                     ? "{"
                             + several(() ->
-                                    value(String.class, extreme, naming).replace("null", "\"\"")
-                                            + ":"
-                                            + element.get())
+                                    value(String.class, extreme, naming).replace("null", "\"\"") + ":" + element.get())
                             + "}"
                     : "[" + several(element) + "]";
         }
@@ -200,7 +188,9 @@ final class ExtremeJson {
             return extreme ? pick(DURATIONS) : "\"10s\"";
         } else if (plain == Instant.class) {
             return quote(
-                    extreme || random.nextBoolean() ? pick(INSTANTS) : Instant.now().toString());
+                    extreme || random.nextBoolean()
+                            ? pick(INSTANTS)
+                            : Instant.now().toString());
         } else if (plain == JsonNode.class) {
             String content = random.nextBoolean() ? pick(FREE_FORM) : quote(pick(STRINGS));
             return extreme ? "{" + quote(pick(STRINGS)) + ":" + content + "}" : "{}";

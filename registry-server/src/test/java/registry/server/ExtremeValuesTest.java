@@ -71,13 +71,11 @@ import registry.server.txn.TxnEndpoint;
 import registry.server.upgrade.FeatureLevelOp;
 
 /**
- * A property test that verifies that the state can be written to a snapshot and read back after any
- * accepted command.
+ * A property test that verifies that the state can be written to a snapshot and read back after any accepted command.
  *
- * <p>The test discovers all commands and routes automatically. Each of them must succeed at least
- * once, except for the routes in {@code NEVER_SUCCEED}. If you add a command or a route, extend
- * {@link #VALID} and {@link #BODIES} so that the test can generate valid input for it. Set {@code
- * -Dregistry.seed} to repeat a soak run.
+ * <p>The test discovers all commands and routes automatically. Each of them must succeed at least once, except for the
+ * routes in {@code NEVER_SUCCEED}. If you add a command or a route, extend {@link #VALID} and {@link #BODIES} so that
+ * the test can generate valid input for it. Set {@code -Dregistry.seed} to repeat a soak run.
  */
 @Tag("verify")
 class ExtremeValuesTest {
@@ -91,147 +89,133 @@ class ExtremeValuesTest {
     private record Authorization(String resource, String segment, String access) {}
 
     /** The body type of each route that takes a JSON body. */
-    private static final Map<String, Class<?>> BODIES =
-            Map.ofEntries(
-                    entry("PUT /v1/catalog/register", CatalogRegistration.class),
-                    entry(AgentNodeEndpoint.REGISTER.name(), CatalogRegistration.class),
-                    entry("PUT /v1/catalog/deregister", CatalogDeregistration.class),
-                    entry("PUT /v1/coordinate/update", CoordinateUpdate.class),
-                    entry("PUT /v1/session/create", Session.class),
-                    entry("POST /v1/query", PreparedQuery.class),
-                    entry("PUT /v1/query/", PreparedQuery.class),
-                    entry("PUT /v1/acl/token", AclToken.class),
-                    entry("PUT /v1/acl/token/", AclToken.class),
-                    entry("PUT /v1/acl/token/*/clone", AclToken.class),
-                    entry("PUT /v1/acl/policy", AclPolicy.class),
-                    entry("PUT /v1/acl/policy/", AclPolicy.class),
-                    entry("PUT /v1/acl/role", AclRole.class),
-                    entry("PUT /v1/acl/role/", AclRole.class),
-                    entry("POST /v1/acl/templated-policy/preview/", AclGrants.Variables.class),
-                    entry("PUT /v1/acl/auth-method", AuthMethod.class),
-                    entry("PUT /v1/acl/auth-method/", AuthMethod.class),
-                    entry("PUT /v1/acl/binding-rule", BindingRule.class),
-                    entry("PUT /v1/acl/binding-rule/", BindingRule.class),
-                    entry("POST /v1/internal/acl/authorize", Authorization.class),
-                    entry("PUT /v1/operator/autopilot/configuration", AutopilotConfig.class),
-                    entry(TxnEndpoint.APPLY.name(), Txn.class),
-                    entry(TxnEndpoint.READ.name(), Txn.class),
-                    entry(QueryEndpoint.EXECUTE_REMOTE.name(), PreparedQuery.ServiceQuery.class),
-                    entry("Snapshot.CheckHeaps", SnapshotEndpoint.HeapRequest.class),
-                    entry("Snapshot.Stage", RestoreOp.Stage.class),
-                    entry("Snapshot.Commit", RestoreOp.Commit.class),
-                    entry("Snapshot.Drop", RestoreOp.Drop.class));
+    private static final Map<String, Class<?>> BODIES = Map.ofEntries(
+            entry("PUT /v1/catalog/register", CatalogRegistration.class),
+            entry(AgentNodeEndpoint.REGISTER.name(), CatalogRegistration.class),
+            entry("PUT /v1/catalog/deregister", CatalogDeregistration.class),
+            entry("PUT /v1/coordinate/update", CoordinateUpdate.class),
+            entry("PUT /v1/session/create", Session.class),
+            entry("POST /v1/query", PreparedQuery.class),
+            entry("PUT /v1/query/", PreparedQuery.class),
+            entry("PUT /v1/acl/token", AclToken.class),
+            entry("PUT /v1/acl/token/", AclToken.class),
+            entry("PUT /v1/acl/token/*/clone", AclToken.class),
+            entry("PUT /v1/acl/policy", AclPolicy.class),
+            entry("PUT /v1/acl/policy/", AclPolicy.class),
+            entry("PUT /v1/acl/role", AclRole.class),
+            entry("PUT /v1/acl/role/", AclRole.class),
+            entry("POST /v1/acl/templated-policy/preview/", AclGrants.Variables.class),
+            entry("PUT /v1/acl/auth-method", AuthMethod.class),
+            entry("PUT /v1/acl/auth-method/", AuthMethod.class),
+            entry("PUT /v1/acl/binding-rule", BindingRule.class),
+            entry("PUT /v1/acl/binding-rule/", BindingRule.class),
+            entry("POST /v1/internal/acl/authorize", Authorization.class),
+            entry("PUT /v1/operator/autopilot/configuration", AutopilotConfig.class),
+            entry(TxnEndpoint.APPLY.name(), Txn.class),
+            entry(TxnEndpoint.READ.name(), Txn.class),
+            entry(QueryEndpoint.EXECUTE_REMOTE.name(), PreparedQuery.ServiceQuery.class),
+            entry("Snapshot.CheckHeaps", SnapshotEndpoint.HeapRequest.class),
+            entry("Snapshot.Stage", RestoreOp.Stage.class),
+            entry("Snapshot.Commit", RestoreOp.Commit.class),
+            entry("Snapshot.Drop", RestoreOp.Drop.class));
 
     /**
-     * The routes that cannot succeed in this test, for example because they need a second server.
-     * The test still calls them, but does not require a successful response.
+     * The routes that cannot succeed in this test, for example because they need a second server. The test still calls
+     * them, but does not require a successful response.
      */
-    private static final Set<String> NEVER_SUCCEED =
-            Set.of(
-                    "GET /v1/coordinate/node/",
-                    "GET /v1/operator/autopilot/health",
-                    "DELETE /v1/operator/raft/peer",
-                    "POST /v1/operator/raft/transfer-leader",
-                    "PUT /v1/acl/replication",
-                    // Dismissal needs the ID of a current problem.
-                    "PUT /v1/health/dismiss/",
-                    // Login needs a signed JWT, and logout needs a token from a login. LoginTest
-                    // covers both routes.
-                    "POST /v1/acl/login",
-                    "POST /v1/acl/logout",
-                    // These are the catch-all routes for unsupported ACL endpoints.
-                    "GET /v1/acl/",
-                    "PUT /v1/acl/",
-                    "POST /v1/acl/",
-                    "DELETE /v1/acl/");
+    private static final Set<String> NEVER_SUCCEED = Set.of(
+            "GET /v1/coordinate/node/",
+            "GET /v1/operator/autopilot/health",
+            "DELETE /v1/operator/raft/peer",
+            "POST /v1/operator/raft/transfer-leader",
+            "PUT /v1/acl/replication",
+            // Dismissal needs the ID of a current problem.
+            "PUT /v1/health/dismiss/",
+            // Login needs a signed JWT, and logout needs a token from a login. LoginTest
+            // covers both routes.
+            "POST /v1/acl/login",
+            "POST /v1/acl/logout",
+            // These are the catch-all routes for unsupported ACL endpoints.
+            "GET /v1/acl/",
+            "PUT /v1/acl/",
+            "POST /v1/acl/",
+            "DELETE /v1/acl/");
 
     /**
-     * The valid JSON values of each field. A key is either {@code Type.Field} or a bare field name.
-     * An empty list means that the field is valid only if it is omitted.
+     * The valid JSON values of each field. A key is either {@code Type.Field} or a bare field name. An empty list means
+     * that the field is valid only if it is omitted.
      */
-    private static final Map<String, List<String>> VALID =
-            Map.ofEntries(
-                    entry("Node", strings("a", "b", "A")),
-                    entry("CatalogRegistration.ID", strings("", "", UUID)),
-                    entry("Node.ID", strings("", "", UUID)),
-                    entry("HealthCheck.Node", strings("", "", "a")),
-                    entry("ServiceID", strings("", "", "a")),
-                    entry("Status", strings("passing", "warning", "critical")),
-                    entry(
-                            "Kv.Verb",
-                            strings("set", "cas", "lock", "get-tree", "delete", "delete-tree")),
-                    entry("OfNode.Verb", strings("set", "get", "delete")),
-                    entry("OfService.Verb", strings("set", "get", "delete")),
-                    entry("OfCheck.Verb", strings("set", "get", "delete")),
-                    entry("Behavior", strings("release", "delete")),
-                    entry("TTL", strings("", "10s")),
-                    entry("HealthCheckDefinition.TTL", strings("10s")),
-                    entry("NodeChecks", List.of("[]")),
-                    entry("ServiceChecks", List.of()),
-                    // Query names must be unique. Include the empty name, because a query without a
-                    // name never conflicts with another query.
-                    entry("PreparedQuery.Name", strings("", "a", "b")),
-                    entry("PreparedQuery.Session", List.of()),
-                    entry("Template.Type", strings("", "name_prefix_match")),
-                    entry("SecretID", List.of()),
-                    entry("ExpirationTime", List.of()),
-                    entry("Local", List.of()),
-                    entry("AclToken.AuthMethod", List.of()),
-                    entry("AuthMethod.Name", strings("a")),
-                    entry("AuthMethod.Type", strings("jwt")),
-                    entry("MaxTokenTTL", strings("1h")),
-                    entry("TokenLocality", strings("local", "global")),
-                    entry("JWTValidationPubKeys", List.of()),
-                    entry("JWKSURL", strings("http://127.0.0.1:1/keys")),
-                    entry("JWKSCACert", List.of()),
-                    entry("JWTSupportedAlgs", List.of()),
-                    entry("BindingRule.AuthMethod", strings("a")),
-                    entry("Selector", strings("", "value.a == b")),
-                    entry("BindType", strings("service", "node", "role", "policy")),
-                    entry("BindVars", List.of()),
-                    entry(
-                            "Login.Token",
-                            List.of(
-                                    "{\"AccessorID\":\"login\",\"SecretID\":\"login\",\"AuthMethod\":\"a\"}")),
-                    entry("Login.MethodIndex", List.of("999999999")),
-                    entry("Roles", List.of()),
-                    entry("AclGrants.Policies", List.of("[]", "[]", "[{\"Name\":\"a\"}]")),
-                    // Policy and role names must be unique, and the test cannot delete all that it
-                    // creates. Provide several names, so that an unused name remains available.
-                    entry("AclPolicy.Name", strings("a", "a", "b", "c", "d", "e", "f")),
-                    entry("AclRole.Name", strings("a", "a", "a", "a", "b", "c", "d", "e")),
-                    entry("TemplateName", strings("builtin/dns")),
-                    entry(
-                            "Rules",
-                            strings(
-                                    "",
-                                    "node_prefix \"\" { policy = \"read\" } service \"a\" { policy = \"read\" }")),
-                    entry("Management", List.of()),
-                    entry("Reset", List.of()),
-                    entry(
-                            "Bootstrap.Token",
-                            List.of("{\"AccessorID\":\"first\",\"SecretID\":\"first\"}")),
-                    entry("PreparedQuery.Token", List.of()),
-                    entry("Restore", strings("restore")),
-                    entry("Part", List.of("0")),
-                    entry("Parts", List.of("1")));
+    private static final Map<String, List<String>> VALID = Map.ofEntries(
+            entry("Node", strings("a", "b", "A")),
+            entry("CatalogRegistration.ID", strings("", "", UUID)),
+            entry("Node.ID", strings("", "", UUID)),
+            entry("HealthCheck.Node", strings("", "", "a")),
+            entry("ServiceID", strings("", "", "a")),
+            entry("Status", strings("passing", "warning", "critical")),
+            entry("Kv.Verb", strings("set", "cas", "lock", "get-tree", "delete", "delete-tree")),
+            entry("OfNode.Verb", strings("set", "get", "delete")),
+            entry("OfService.Verb", strings("set", "get", "delete")),
+            entry("OfCheck.Verb", strings("set", "get", "delete")),
+            entry("Behavior", strings("release", "delete")),
+            entry("TTL", strings("", "10s")),
+            entry("HealthCheckDefinition.TTL", strings("10s")),
+            entry("NodeChecks", List.of("[]")),
+            entry("ServiceChecks", List.of()),
+            // Query names must be unique. Include the empty name, because a query without a
+            // name never conflicts with another query.
+            entry("PreparedQuery.Name", strings("", "a", "b")),
+            entry("PreparedQuery.Session", List.of()),
+            entry("Template.Type", strings("", "name_prefix_match")),
+            entry("SecretID", List.of()),
+            entry("ExpirationTime", List.of()),
+            entry("Local", List.of()),
+            entry("AclToken.AuthMethod", List.of()),
+            entry("AuthMethod.Name", strings("a")),
+            entry("AuthMethod.Type", strings("jwt")),
+            entry("MaxTokenTTL", strings("1h")),
+            entry("TokenLocality", strings("local", "global")),
+            entry("JWTValidationPubKeys", List.of()),
+            entry("JWKSURL", strings("http://127.0.0.1:1/keys")),
+            entry("JWKSCACert", List.of()),
+            entry("JWTSupportedAlgs", List.of()),
+            entry("BindingRule.AuthMethod", strings("a")),
+            entry("Selector", strings("", "value.a == b")),
+            entry("BindType", strings("service", "node", "role", "policy")),
+            entry("BindVars", List.of()),
+            entry("Login.Token", List.of("{\"AccessorID\":\"login\",\"SecretID\":\"login\",\"AuthMethod\":\"a\"}")),
+            entry("Login.MethodIndex", List.of("999999999")),
+            entry("Roles", List.of()),
+            entry("AclGrants.Policies", List.of("[]", "[]", "[{\"Name\":\"a\"}]")),
+            // Policy and role names must be unique, and the test cannot delete all that it
+            // creates. Provide several names, so that an unused name remains available.
+            entry("AclPolicy.Name", strings("a", "a", "b", "c", "d", "e", "f")),
+            entry("AclRole.Name", strings("a", "a", "a", "a", "b", "c", "d", "e")),
+            entry("TemplateName", strings("builtin/dns")),
+            entry("Rules", strings("", "node_prefix \"\" { policy = \"read\" } service \"a\" { policy = \"read\" }")),
+            entry("Management", List.of()),
+            entry("Reset", List.of()),
+            entry("Bootstrap.Token", List.of("{\"AccessorID\":\"first\",\"SecretID\":\"first\"}")),
+            entry("PreparedQuery.Token", List.of()),
+            entry("Restore", strings("restore")),
+            entry("Part", List.of("0")),
+            entry("Parts", List.of("1")));
 
     /**
-     * The fields that identify an object. Generated requests omit these fields, because the server
-     * assigns the IDs. Generated Raft commands include them.
+     * The fields that identify an object. Generated requests omit these fields, because the server assigns the IDs.
+     * Generated Raft commands include them.
      */
-    private static final Set<String> ID_FIELDS =
-            Set.of(
-                    "Session.ID",
-                    "PreparedQuery.ID",
-                    "AclPolicy.ID",
-                    "AclRole.ID",
-                    "BindingRule.ID",
-                    "AclToken.AccessorID",
-                    "Renew.ID",
-                    "Delete.ID");
+    private static final Set<String> ID_FIELDS = Set.of(
+            "Session.ID",
+            "PreparedQuery.ID",
+            "AclPolicy.ID",
+            "AclRole.ID",
+            "BindingRule.ID",
+            "AclToken.AccessorID",
+            "Renew.ID",
+            "Delete.ID");
 
-    @TempDir Path dataDir;
+    @TempDir
+    Path dataDir;
 
     private TestServer test;
     private ExtremeJson json;
@@ -258,13 +242,14 @@ class ExtremeValuesTest {
     }
 
     /**
-     * Does not require every route and command to succeed with every seed. Some seeds use up the
-     * unique names early, after which some objects can no longer be created or updated.
+     * Does not require every route and command to succeed with every seed. Some seeds use up the unique names early,
+     * after which some objects can no longer be created or updated.
      */
     @Tag("soak")
     @Test
     void holdsForManySeeds() throws Exception {
-        long duration = Duration.ofMinutes(Integer.getInteger("registry.minutes", 1)).toNanos();
+        long duration =
+                Duration.ofMinutes(Integer.getInteger("registry.minutes", 1)).toNanos();
         long seed = Long.getLong("registry.seed", 1);
         for (long start = System.nanoTime(); System.nanoTime() - start < duration; seed++) {
             System.out.println("seed " + seed);
@@ -280,7 +265,8 @@ class ExtremeValuesTest {
         lastSecret = "";
         test = new TestServer(dataDir, AclConfig.enabledWith(DefaultPolicy.DENY));
         // The anonymous token exists once the leader has initialized ACLs.
-        await().ignoreExceptions().until(() -> test.get("GET /v1/catalog/nodes", "").found());
+        await().ignoreExceptions()
+                .until(() -> test.get("GET /v1/catalog/nodes", "").found());
         saveArchive();
         return test;
     }
@@ -302,25 +288,20 @@ class ExtremeValuesTest {
             List<ServerRoute<?>> routes = test.server.handlers().routes();
             var neverSucceeded = new TreeSet<>(test.server.handlers().names());
             neverSucceeded.removeAll(NEVER_SUCCEED);
-            for (int round = 0;
-                    round < MIN_ROUNDS || (round < MAX_ROUNDS && !neverSucceeded.isEmpty());
-                    round++) {
+            for (int round = 0; round < MIN_ROUNDS || (round < MAX_ROUNDS && !neverSucceeded.isEmpty()); round++) {
                 if (neverSucceeded.contains("PUT /v1/acl/bootstrap")) {
                     // A bootstrap needs the reset file once another request has created a token.
                     Files.writeString(
                             dataDir.resolve("acl-bootstrap-reset"),
                             Long.toString(test.state().index("acl-bootstrap")));
                 }
-                List<ServerRoute<?>> writes =
-                        routes.stream()
-                                .filter(route -> route.kind() != RpcRoute.Kind.QUERY)
-                                .toList();
+                List<ServerRoute<?>> writes = routes.stream()
+                        .filter(route -> route.kind() != RpcRoute.Kind.QUERY)
+                        .toList();
                 for (int i = 0; i < 8 * writes.size(); i++) {
                     // Make every fourth write a catalog registration, because its large body adds
                     // the most variety to the state.
-                    send(
-                            i % 4 == 0 ? AgentNodeEndpoint.REGISTER : json.pick(writes),
-                            neverSucceeded);
+                    send(i % 4 == 0 ? AgentNodeEndpoint.REGISTER : json.pick(writes), neverSucceeded);
                 }
                 writeHaproxyReport();
                 sendReads(routes, neverSucceeded);
@@ -332,8 +313,7 @@ class ExtremeValuesTest {
         }
     }
 
-    private void sendReads(List<ServerRoute<?>> routes, Set<String> neverSucceeded)
-            throws InterruptedException {
+    private void sendReads(List<ServerRoute<?>> routes, Set<String> neverSucceeded) throws InterruptedException {
         for (ServerRoute<?> route : routes) {
             for (int i = 0; i < 3 && route.method().equals("GET"); i++) {
                 send(route, neverSucceeded);
@@ -342,20 +322,15 @@ class ExtremeValuesTest {
     }
 
     /** Sends a random request. It may be rejected, but must not cause an internal error. */
-    private void send(ServerRoute<?> route, Set<String> neverSucceeded)
-            throws InterruptedException {
+    private void send(ServerRoute<?> route, Set<String> neverSucceeded) throws InterruptedException {
         json.setExtremeRate(json.pick(EXTREME_RATES));
         ServerRequest request = ServerRequest.of(route, name(route), parameters(route));
         request = request.withBody(body(route).getBytes(UTF_8));
-        boolean restricted =
-                route.kind() == RpcRoute.Kind.QUERY && json.pick(List.of(true, false, false));
+        boolean restricted = route.kind() == RpcRoute.Kind.QUERY && json.pick(List.of(true, false, false));
         ApiResponse response;
         try {
-            response =
-                    test.server.call(
-                            restricted
-                                    ? request.withToken(lastSecret)
-                                    : request.with(Credential.ServerAuthority.INSTANCE));
+            response = test.server.call(
+                    restricted ? request.withToken(lastSecret) : request.with(Credential.ServerAuthority.INSTANCE));
         } catch (ApiException e) {
             if (e.kind() == ApiException.Kind.INTERNAL) {
                 throw new AssertionError("internal error in " + route.name(), e);
@@ -391,18 +366,15 @@ class ExtremeValuesTest {
             return pathValue("builtin/dns");
         }
         String id = lastIds.getOrDefault(collection(route), "b");
-        return pathValue(
-                route.path().endsWith("/state/") ? "any" : json.pick(List.of("a", id, id)));
+        return pathValue(route.path().endsWith("/state/") ? "any" : json.pick(List.of("a", id, id)));
     }
 
     /**
-     * Returns either the given valid value or, at random, an extreme string. Lone surrogates are
-     * replaced, because paths and query parameters arrive as UTF-8 and cannot contain them.
+     * Returns either the given valid value or, at random, an extreme string. Lone surrogates are replaced, because
+     * paths and query parameters arrive as UTF-8 and cannot contain them.
      */
     private String pathValue(String valid) {
-        return json.nextIsExtreme()
-                ? new String(json.pick(ExtremeJson.STRINGS).getBytes(UTF_8), UTF_8)
-                : valid;
+        return json.nextIsExtreme() ? new String(json.pick(ExtremeJson.STRINGS).getBytes(UTF_8), UTF_8) : valid;
     }
 
     private Map<String, List<String>> parameters(ServerRoute<?> route) {
@@ -411,12 +383,11 @@ class ExtremeValuesTest {
         names.add("pretty");
         for (String name : names) {
             if (json.pick(List.of(true, false, false, false))) {
-                String valid =
-                        switch (name) {
-                            case "acquire", "release" -> lastIds.getOrDefault("/v1/session", UUID);
-                            case "filter" -> "";
-                            default -> "1";
-                        };
+                String valid = switch (name) {
+                    case "acquire", "release" -> lastIds.getOrDefault("/v1/session", UUID);
+                    case "filter" -> "";
+                    default -> "1";
+                };
                 parameters.put(name, List.of(pathValue(valid)));
             }
         }
@@ -426,53 +397,44 @@ class ExtremeValuesTest {
     private String body(ServerRoute<?> route) {
         Class<?> type = BODIES.get(route.name());
         if (type == null) {
-            return route.flags().contains(RouteFlag.VALUE_BODY)
-                    ? json.pick(ExtremeJson.STRINGS)
-                    : "";
+            return route.flags().contains(RouteFlag.VALUE_BODY) ? json.pick(ExtremeJson.STRINGS) : "";
         }
         return type == Authorization.class ? "[" + json.object(type) + "]" : json.object(type);
     }
 
     /**
-     * Writes a random registry-haproxy status report to the KV store. The health summary parses
-     * these reports, so it must tolerate extreme values in them.
+     * Writes a random registry-haproxy status report to the KV store. The health summary parses these reports, so it
+     * must tolerate extreme values in them.
      */
     private void writeHaproxyReport() throws Exception {
         json.setExtremeRate(json.pick(EXTREME_RATES));
         String report = json.object(HaproxyReport.class, RecordComponent::getName);
-        var write =
-                new KvWrite(
-                        KvWrite.Verb.SET, "registry-haproxy/a", report.getBytes(UTF_8), 0, 0, null);
+        var write = new KvWrite(KvWrite.Verb.SET, "registry-haproxy/a", report.getBytes(UTF_8), 0, 0, null);
         test.server.privilegedClient().call(TestServer.request(write));
     }
 
     /**
-     * Applies random commands of every type and asserts that the resulting state survives a
-     * snapshot round trip. The commands bypass request validation, as they do during log replay.
+     * Applies random commands of every type and asserts that the resulting state survives a snapshot round trip. The
+     * commands bypass request validation, as they do during log replay.
      *
      * @return the command types that were never applied
      */
     private Set<Class<?>> checkCommands(long seed) throws Exception {
         try (var _ = start(seed, true)) {
-            var log =
-                    new LogProposer(
-                            test.consensus, (Fsm) test.consensus.applier(), new VirtualClock());
+            var log = new LogProposer(test.consensus, (Fsm) test.consensus.applier(), new VirtualClock());
             log.propose(new FeatureLevelOp.Raise(Features.SUPPORTED_LEVEL));
             List<CommandType<?>> types = Features.commands();
             var neverApplied = new HashSet<Class<?>>();
             types.forEach(type -> neverApplied.add(type.opClass()));
             long number = 0;
-            for (int round = 0;
-                    round < MIN_ROUNDS || (round < MAX_ROUNDS && !neverApplied.isEmpty());
-                    round++) {
+            for (int round = 0; round < MIN_ROUNDS || (round < MAX_ROUNDS && !neverApplied.isEmpty()); round++) {
                 for (int i = 0; i < 8 * types.size(); i++) {
                     // Start with one valid command of each type. ACLs can be bootstrapped only
                     // once, so random commands that ran first could prevent the bootstrap command
                     // from ever succeeding.
                     boolean firstPass = round == 0 && i < types.size();
                     json.setExtremeRate(firstPass ? 0 : json.pick(EXTREME_RATES));
-                    Class<? extends Op<?>> type =
-                            (firstPass ? types.get(i) : json.pick(types)).opClass();
+                    Class<? extends Op<?>> type = (firstPass ? types.get(i) : json.pick(types)).opClass();
                     Op<?> op;
                     try {
                         op = Json.read(json.object(type).getBytes(UTF_8), type);
@@ -480,8 +442,7 @@ class ExtremeValuesTest {
                         continue; // Skip JSON that cannot be decoded, because a number is out of
                         // range or a required field is null.
                     }
-                    if (op instanceof FeatureLevelOp.Raise(int level)
-                            && level > Features.SUPPORTED_LEVEL) {
+                    if (op instanceof FeatureLevelOp.Raise(int level) && level > Features.SUPPORTED_LEVEL) {
                         neverApplied.remove(type);
                         // Skip this command, because raising the feature level above the
                         // supported level halts the server.
@@ -493,9 +454,7 @@ class ExtremeValuesTest {
                         WriteContext.as(id, () -> log.propose(op));
                         neverApplied.remove(type);
                     } catch (ApiException e) {
-                        if (deduplicated
-                                && op instanceof RejectOp rejection
-                                && rejection.raised(e)) {
+                        if (deduplicated && op instanceof RejectOp rejection && rejection.raised(e)) {
                             neverApplied.remove(RejectOp.class);
                         }
                     }
@@ -513,8 +472,8 @@ class ExtremeValuesTest {
     }
 
     /**
-     * Takes a snapshot and reloads it twice. Asserts that a new snapshot after each reload is
-     * identical to the original.
+     * Takes a snapshot and reloads it twice. Asserts that a new snapshot after each reload is identical to the
+     * original.
      */
     private void assertSnapshotRoundTrips() throws IOException {
         // The lock prevents the leader's background tasks from applying commands in the meantime.
@@ -526,9 +485,8 @@ class ExtremeValuesTest {
                 byte[] next = snapshot(fsm);
                 int position = Arrays.mismatch(first, next);
                 if (position >= 0) {
-                    throw new AssertionError(
-                            "a reloaded snapshot differs: %s became %s"
-                                    .formatted(excerpt(first, position), excerpt(next, position)));
+                    throw new AssertionError("a reloaded snapshot differs: %s became %s"
+                            .formatted(excerpt(first, position), excerpt(next, position)));
                 }
             }
         }
@@ -542,8 +500,6 @@ class ExtremeValuesTest {
 
     private static String excerpt(byte[] bytes, int position) {
         return new String(
-                Arrays.copyOfRange(
-                        bytes, Math.max(0, position - 100), Math.min(bytes.length, position + 600)),
-                UTF_8);
+                Arrays.copyOfRange(bytes, Math.max(0, position - 100), Math.min(bytes.length, position + 600)), UTF_8);
     }
 }

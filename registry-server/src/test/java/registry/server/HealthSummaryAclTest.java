@@ -22,20 +22,19 @@ import registry.testsupport.PermissionProbes;
 
 /** Tests what the health summary reveals about services that a token cannot see in the catalog. */
 class HealthSummaryAclTest {
-    @AutoClose private TestServer test;
+    @AutoClose
+    private TestServer test;
 
     /** The service {@code ledger} has left with node1, and {@code shop} has moved to node2. */
     @BeforeEach
     void removeNode(@TempDir Path directory) {
         test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve);
-        TokenContext.as(
-                PermissionProbes.ALL,
-                () -> {
-                    register("node1", "ledger");
-                    register("node1", "shop");
-                    register("node2", "shop");
-                    return test.deregister("{\"Node\": \"node1\"}");
-                });
+        TokenContext.as(PermissionProbes.ALL, () -> {
+            register("node1", "ledger");
+            register("node1", "shop");
+            register("node2", "shop");
+            return test.deregister("{\"Node\": \"node1\"}");
+        });
     }
 
     @Test
@@ -85,8 +84,7 @@ class HealthSummaryAclTest {
 
     private void register(String node, String service) {
         test.register(
-                "{\"Node\": \"%s\", \"Address\": \"x\", \"Service\": {\"Service\": \"%s\"}}"
-                        .formatted(node, service));
+                "{\"Node\": \"%s\", \"Address\": \"x\", \"Service\": {\"Service\": \"%s\"}}".formatted(node, service));
     }
 
     private String summary(String denial) {
@@ -95,10 +93,7 @@ class HealthSummaryAclTest {
 
     /** These findings come from gossip and Raft, so the filters of the catalog do not apply. */
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     warned   | node:warned:read
                     expired  | node:expired:read
                     rejected | node:rejected:read service:web:read
@@ -116,16 +111,12 @@ class HealthSummaryAclTest {
                 Map.of());
         Map.of(
                         "warned", Map.of(MembershipView.WARNING + "disk", "full"),
-                        "expired",
-                                Map.of(
-                                        MembershipView.CERTIFICATE,
-                                        "2001-01-01T00:00:00Z/2002-01-01T00:00:00Z"),
+                        "expired", Map.of(MembershipView.CERTIFICATE, "2001-01-01T00:00:00Z/2002-01-01T00:00:00Z"),
                         "rejected", Map.of(MembershipView.REJECTED_SERVICE_PREFIX + "web", "no"),
                         "homeless", Map.of(MembershipView.REJECTED_SERVICE_PREFIX, "no"),
                         "stranger", Map.of(MembershipView.CLUSTER_ID, "theirs"))
                 .forEach((member, metadata) ->
-                        test.members.put(
-                                member, "10.0.0.1", 0, MembershipView.State.ALIVE, "", metadata));
+                        test.members.put(member, "10.0.0.1", 0, MembershipView.State.ALIVE, "", metadata));
         List<String> required = List.of(needs.split(" "));
 
         for (String rules : PermissionProbes.sufficient(required)) {

@@ -26,28 +26,27 @@ import registry.server.state.StateCodec;
 import registry.server.state.TableDef;
 
 /**
- * Tests that each write advances exactly the indexes listed in docs/internals/state.md. The
- * expected indexes follow Consul 1.9.8.
+ * Tests that each write advances exactly the indexes listed in docs/internals/state.md. The expected indexes follow
+ * Consul 1.9.8.
  */
 class IndexRulesTest {
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
+
     private Map<String, Long> before = new LinkedHashMap<>();
 
     @BeforeEach
     void registerTwoNodesWithTwoServices() {
         for (String node : List.of("n1", "n2")) {
             for (String service : List.of("web", "db")) {
-                test.register(
-                        """
+                test.register("""
                         {"Node":"%s","Address":"10.0.0.1","Service":{"Service":"%s"},
                          "Checks":[{"CheckID":"c-%s","ServiceID":"%s","Status":"passing"},
                                    {"CheckID":"node","Status":"passing"}]}\
-                        """
-                                .formatted(node, service, service, service));
+                        """.formatted(node, service, service, service));
             }
         }
-        test.register(
-                "{\"Node\":\"n1\",\"Address\":\"10.0.0.1\",\"Service\":{\"Service\":\"only\"}}");
+        test.register("{\"Node\":\"n1\",\"Address\":\"10.0.0.1\",\"Service\":{\"Service\":\"only\"}}");
         test.put("a/b", "1");
         before = indexes();
     }
@@ -92,8 +91,7 @@ class IndexRulesTest {
 
     @Test
     void addingInstanceAdvancesServiceIndexes() {
-        test.register(
-                "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Service\":{\"ID\":\"web2\",\"Service\":\"web\"}}");
+        test.register("{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Service\":{\"ID\":\"web2\",\"Service\":\"web\"}}");
         assertAdvanced("services", "web");
     }
 
@@ -124,17 +122,12 @@ class IndexRulesTest {
 
     /** Writing a critical check ends its sessions, and writing a passing one makes it current. */
     @ParameterizedTest
-    @ValueSource(
-            strings = {"\"CheckID\":\"c-web\",\"ServiceID\":\"web\"", "\"CheckID\":\"serfHealth\""})
+    @ValueSource(strings = {"\"CheckID\":\"c-web\",\"ServiceID\":\"web\"", "\"CheckID\":\"serfHealth\""})
     void newPortLeavesChecksOfFailedInstanceAlone(String check) {
-        test.register(
-                "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Check\":{\"Status\":\"critical\","
-                        + check
-                        + "}}");
+        test.register("{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Check\":{\"Status\":\"critical\"," + check + "}}");
         before = indexes();
 
-        test.register(
-                "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Service\":{\"Service\":\"web\",\"Port\":9}}");
+        test.register("{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Service\":{\"Service\":\"web\",\"Port\":9}}");
 
         assertAdvanced("services", "web");
     }
@@ -153,16 +146,14 @@ class IndexRulesTest {
 
     @Test
     void renamingInstanceAdvancesIndexesOfBothNames() {
-        test.register(
-                "{\"Node\":\"n1\",\"SkipNodeUpdate\":true,\"Service\":{\"ID\":\"only\",\"Service\":\"new\"}}");
+        test.register("{\"Node\":\"n1\",\"SkipNodeUpdate\":true,\"Service\":{\"ID\":\"only\",\"Service\":\"new\"}}");
         assertAdvanced("services", "only", "absent");
         assertThat(test.index("GET /v1/health/service/", "new")).isEqualTo(test.consensus.index());
     }
 
     @Test
     void addingServiceCheckAdvancesOnlyItsService() {
-        test.register(
-                "{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Checks\":[{\"Name\":\"x\",\"ServiceID\":\"web\"}]}");
+        test.register("{\"Node\":\"n2\",\"SkipNodeUpdate\":true,\"Checks\":[{\"Name\":\"x\",\"ServiceID\":\"web\"}]}");
         assertAdvanced("checks", "web");
     }
 
@@ -258,8 +249,7 @@ class IndexRulesTest {
 
     @Test
     void noOpWritesAdvanceNoIndex() {
-        test.register(
-                """
+        test.register("""
                 {"Node":"n1","Address":"10.0.0.1","Service":{"Service":"web"},
                  "Checks":[{"CheckID":"c-web","ServiceID":"web","Status":"passing"},
                            {"CheckID":"node","Status":"passing"}]}\
@@ -277,9 +267,8 @@ class IndexRulesTest {
 
     @Test
     void rejectedRegistrationIsRolledBackCompletely() {
-        org.assertj.core.api.Assertions.assertThatThrownBy(() ->
-                test.register(
-                        "{\"Node\":\"n9\",\"Address\":\"1.1.1.1\",\"Checks\":[{\"Name\":\"x\",\"ServiceID\":\"nope\"}]}"));
+        org.assertj.core.api.Assertions.assertThatThrownBy(() -> test.register(
+                "{\"Node\":\"n9\",\"Address\":\"1.1.1.1\",\"Checks\":[{\"Name\":\"x\",\"ServiceID\":\"nope\"}]}"));
         assertAdvanced();
         assertThat(test.list("GET /v1/catalog/nodes", "", "Node")).containsExactly("n1", "n2");
     }
@@ -289,17 +278,16 @@ class IndexRulesTest {
         long size = snapshotSize();
         for (int i = 0; i < 100; i++) {
             test.register(
-                    "{\"Node\":\"x%d\",\"Address\":\"1.1.1.1\",\"Service\":{\"Service\":\"s%d\"}}"
-                            .formatted(i, i));
+                    "{\"Node\":\"x%d\",\"Address\":\"1.1.1.1\",\"Service\":{\"Service\":\"s%d\"}}".formatted(i, i));
             test.deregister("{\"Node\":\"x" + i + "\"}");
         }
         assertThat(snapshotSize()).isLessThan(size + 100);
     }
 
     /**
-     * Verifies three rules under random writes: a changed response has a higher index, the index
-     * never decreases, and a change wakes blocking queries. To detect outdated cached responses,
-     * the test compares each response with that of a second server with the same state.
+     * Verifies three rules under random writes: a changed response has a higher index, the index never decreases, and a
+     * change wakes blocking queries. To detect outdated cached responses, the test compares each response with that of
+     * a second server with the same state.
      */
     @Test
     @Tag("verify")
@@ -332,8 +320,7 @@ class IndexRulesTest {
                     assertThat(now.index())
                             .as(description)
                             .isGreaterThanOrEqualTo(
-                                    previous.index()
-                                            + (Arrays.equals(previous.body(), now.body()) ? 0 : 1));
+                                    previous.index() + (Arrays.equals(previous.body(), now.body()) ? 0 : 1));
                 }
                 if (!Arrays.equals(lastResponses.get(watched).body(), before.body())) {
                     assertThat(TestServer.get(waiting).index()).isGreaterThan(before.index());
@@ -344,8 +331,8 @@ class IndexRulesTest {
     }
 
     /**
-     * Returns the size of a snapshot without the health history. The history is excluded because it
-     * keeps the names of deregistered nodes and services by design.
+     * Returns the size of a snapshot without the health history. The history is excluded because it keeps the names of
+     * deregistered nodes and services by design.
      */
     private long snapshotSize() throws Exception {
         var out = new ByteArrayOutputStream();

@@ -23,14 +23,18 @@ import registry.rpc.WriteContext;
 import registry.server.config.AclConfig;
 
 /**
- * Tests writes that are authorized while an earlier command, which changes the required
- * permissions, is still waiting to be committed.
+ * Tests writes that are authorized while an earlier command, which changes the required permissions, is still waiting
+ * to be committed.
  */
 class OutdatedAuthorizationTest {
     private static final String REGISTER = "PUT /v1/catalog/register";
 
-    @TempDir Path dataDir;
-    @AutoClose private TestServer test;
+    @TempDir
+    Path dataDir;
+
+    @AutoClose
+    private TestServer test;
+
     private String token;
     private String query = "";
 
@@ -39,10 +43,8 @@ class OutdatedAuthorizationTest {
         var acl = AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement("root");
         test = new TestServer(dataDir, acl);
         await().ignoreExceptions()
-                .until(() ->
-                        test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
-        String rules =
-                """
+                .until(() -> test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
+        String rules = """
                 service_prefix "app" { policy = "write" }
                 node "n" { policy = "read" }
                 node "NEW" { policy = "write" }
@@ -52,11 +54,7 @@ class OutdatedAuthorizationTest {
         manage("PUT /v1/acl/policy", Map.of("Name", "app", "Rules", rules), "ID");
         var policies = Map.of("Policies", List.of(Map.of("Name", "app")));
         token = manage("PUT /v1/acl/token", policies, "SecretID");
-        query =
-                manage(
-                        "POST /v1/query",
-                        Map.of("Name", "app", "Service", Map.of("Service", "app")),
-                        "ID");
+        query = manage("POST /v1/query", Map.of("Name", "app", "Service", Map.of("Service", "app")), "ID");
         call(
                 "root",
                 REGISTER,
@@ -64,11 +62,7 @@ class OutdatedAuthorizationTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
                     PUT /v1/catalog/register   | {'Node':'n','Address':'a','Service':{'Service':'web'}}            | PUT /v1/catalog/register   | {'Node':'n','Address':'a','Service':{'ID':'web','Service':'app'}}
                     PUT /v1/catalog/register   | {'Node':'n','Address':'a','Service':{'Service':'APP2'}}           | PUT /v1/catalog/register   | {'Node':'n','Address':'a','Service':{'ID':'x','Service':'app2'}}
                     PUT /v1/catalog/register   | {'Node':'n','Address':'a','Check':{'CheckID':'d'}}                | Catalog.Register           | {'Node':'n','Address':'a','Checks':[{'CheckID':'d','ServiceID':'app'}]}
@@ -129,8 +123,7 @@ class OutdatedAuthorizationTest {
     }
 
     private String call(String secret, String route, String body) {
-        String json =
-                body.replace('\'', '"').replace("{id}", "11111111-2222-3333-4444-555555555555");
+        String json = body.replace('\'', '"').replace("{id}", "11111111-2222-3333-4444-555555555555");
         return TestServer.write(
                 test.server,
                 ServerRequest.of(TestRoutes.named(route), route.endsWith("/") ? query : "")
@@ -139,6 +132,8 @@ class OutdatedAuthorizationTest {
     }
 
     private String manage(String route, Object body, String field) {
-        return TokenContext.as("root", () -> test.write(route, "", body)).path(field).asText();
+        return TokenContext.as("root", () -> test.write(route, "", body))
+                .path(field)
+                .asText();
     }
 }

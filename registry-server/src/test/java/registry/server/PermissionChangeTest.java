@@ -30,35 +30,31 @@ import registry.server.config.AclConfig;
 class PermissionChangeTest {
     private static final String NODES = "node_prefix \"\" { policy = \"read\" }\n";
 
-    @TempDir Path dataDir;
-    @AutoClose private TestServer test;
+    @TempDir
+    Path dataDir;
+
+    @AutoClose
+    private TestServer test;
 
     @BeforeEach
     void start() {
-        test =
-                new TestServer(
-                        dataDir,
-                        AclConfig.enabledWith(DefaultPolicy.DENY)
-                                .withInitialManagement("root")
-                                .withTrustedMembers(true));
+        test = new TestServer(
+                dataDir,
+                AclConfig.enabledWith(DefaultPolicy.DENY)
+                        .withInitialManagement("root")
+                        .withTrustedMembers(true));
         // The leader creates the built-in read-only policy after the management token.
         await().ignoreExceptions()
-                .until(() ->
-                        test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
+                .until(() -> test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
         for (String service : List.of("one", "two", "shared")) {
             register(service, 1);
         }
     }
 
     private void register(String service, int port) {
-        TokenContext.as(
-                "root",
-                () ->
-                        test.register(
-                                """
+        TokenContext.as("root", () -> test.register("""
                                 {"Node": "n-%s", "Address": "x", "Service": {"Service": "%s", "Port": %d}}
-                                """
-                                        .formatted(service, service, port)));
+                                """.formatted(service, service, port)));
     }
 
     private static String services(String... names) {
@@ -74,8 +70,7 @@ class PermissionChangeTest {
     }
 
     /**
-     * Updates the policy with the given ID, or creates a policy if {@code id} is empty. Returns the
-     * ID of the policy.
+     * Updates the policy with the given ID, or creates a policy if {@code id} is empty. Returns the ID of the policy.
      */
     private String policy(String id, String name, String rules) {
         String route = "PUT /v1/acl/policy" + (id.isEmpty() ? "" : "/");
@@ -98,8 +93,7 @@ class PermissionChangeTest {
         String secret = "token=" + token[1];
         long index = test.index("GET /v1/catalog/services", "", secret);
 
-        TestServer.Pending blocked =
-                test.startBlockingQuery("GET /v1/catalog/services", "", index, secret);
+        TestServer.Pending blocked = test.startBlockingQuery("GET /v1/catalog/services", "", index, secret);
         policy("", "another", services("two"));
         assertThat(blocked).isNotDone();
         policy(id, "p", services("one", "shared"));
@@ -112,8 +106,7 @@ class PermissionChangeTest {
         var less = TestServer.get(blocked);
         assertThat(new String(less.body(), UTF_8)).contains("one").doesNotContain("shared");
 
-        TestServer.Pending last =
-                test.startBlockingQuery("GET /v1/catalog/services", "", less.index(), secret);
+        TestServer.Pending last = test.startBlockingQuery("GET /v1/catalog/services", "", less.index(), secret);
         write("DELETE /v1/acl/token/", token[0], "");
         assertThatThrownBy(() -> TestServer.get(last)).hasRootCauseMessage("ACL not found");
     }
@@ -121,10 +114,7 @@ class PermissionChangeTest {
     /** The deleted trees include ones whose own prefix the token may not read. */
     @Test
     void prefixQueryFollowsEveryChangeToReadableKeys() {
-        policy(
-                "",
-                "p",
-                """
+        policy("", "p", """
                 key_prefix "app/web/" { policy = "read" }
                 key "app/db/port" { policy = "read" }
                 key "app/name" { policy = "read" }
@@ -138,8 +128,7 @@ class PermissionChangeTest {
         var random = new Random(seed);
         for (int round = 0; round < 300; round++) {
             long index = test.index("GET /v1/kv/", "app/", "keys", secret);
-            TestServer.Pending blocked =
-                    test.startBlockingQuery("GET /v1/kv/", "app/", index, "keys", secret);
+            TestServer.Pending blocked = test.startBlockingQuery("GET /v1/kv/", "app/", index, "keys", secret);
             String key = keys.get(random.nextInt(keys.size()));
             boolean hasChanged;
             if (random.nextInt(3) > 0) {
@@ -199,26 +188,23 @@ class PermissionChangeTest {
         // revoked.
         var epoch = new AtomicInteger();
         var running = new CompletableFuture<Void>();
-        Thread changes =
-                Thread.ofPlatform()
-                        .start(() -> {
-                            for (int i = 0; !running.isDone(); i++) {
-                                epoch.incrementAndGet();
-                                policy(id, "first", services("one", "shared"));
-                                register(i % 2 == 0 ? "shared" : "two", i);
-                                policy(id, "first", services("one"));
-                                epoch.incrementAndGet();
-                                register("one", i);
-                                Thread.onSpinWait();
-                            }
-                        });
+        Thread changes = Thread.ofPlatform().start(() -> {
+            for (int i = 0; !running.isDone(); i++) {
+                epoch.incrementAndGet();
+                policy(id, "first", services("one", "shared"));
+                register(i % 2 == 0 ? "shared" : "two", i);
+                policy(id, "first", services("one"));
+                epoch.incrementAndGet();
+                register("one", i);
+                Thread.onSpinWait();
+            }
+        });
         var random = new Random(1);
-        List<String> reads =
-                List.of(
-                        "GET /v1/catalog/services",
-                        "GET /v1/internal/ui/services",
-                        "GET /v1/health/service/",
-                        "GET /v1/catalog/service/");
+        List<String> reads = List.of(
+                "GET /v1/catalog/services",
+                "GET /v1/internal/ui/services",
+                "GET /v1/health/service/",
+                "GET /v1/catalog/service/");
         var leaks = new ArrayList<String>();
         long index = 1;
         try {
@@ -226,22 +212,13 @@ class PermissionChangeTest {
             for (int i = 0; i < queryCount || (epoch.get() <= 10 && changes.isAlive()); i++) {
                 int tokenIndex = random.nextInt(2);
                 String method = reads.get(random.nextInt(reads.size()));
-                boolean named =
-                        method.equals("GET /v1/health/service/")
-                                || method.equals("GET /v1/catalog/service/");
+                boolean named = method.equals("GET /v1/health/service/") || method.equals("GET /v1/catalog/service/");
                 String name = named ? List.of("one", "two", "shared").get(random.nextInt(3)) : "";
                 int before = epoch.get();
-                var reply =
-                        random.nextInt(10) == 0
-                                ? TestServer.get(
-                                        test.callAsync(
-                                                TestServer.query(
-                                                        method,
-                                                        name,
-                                                        index,
-                                                        Duration.ofMillis(1),
-                                                        secrets[tokenIndex])))
-                                : test.get(method, name, secrets[tokenIndex]);
+                var reply = random.nextInt(10) == 0
+                        ? TestServer.get(test.callAsync(
+                                TestServer.query(method, name, index, Duration.ofMillis(1), secrets[tokenIndex])))
+                        : test.get(method, name, secrets[tokenIndex]);
                 index = reply.index();
                 String body = new String(reply.body(), UTF_8);
                 boolean settled = before % 2 == 0 && before == epoch.get();

@@ -44,9 +44,8 @@ import registry.server.txn.TxnEndpoint;
 import registry.testsupport.PermissionProbes;
 
 /**
- * Tests the permissions that the routes require. Each request is sent without a token, and with the
- * policies of {@link PermissionProbes}. For simplicity, a token's secret is the text of its ACL
- * rules.
+ * Tests the permissions that the routes require. Each request is sent without a token, and with the policies of
+ * {@link PermissionProbes}. For simplicity, a token's secret is the text of its ACL rules.
  */
 class PermissionsTest {
     private static final String DENIED = "Permission denied";
@@ -58,15 +57,11 @@ class PermissionsTest {
      * @param input the name, parameters and body of the request, for failure messages
      * @param needs the required permissions; see {@link PermissionProbes}
      * @param send sends the request and returns the response as text
-     * @param shows for a route that filters its results, text that appears in the response only if
-     *     the caller has the permissions. It is empty for a route that denies the request instead.
+     * @param shows for a route that filters its results, text that appears in the response only if the caller has the
+     *     permissions. It is empty for a route that denies the request instead.
      */
     private record Case(
-            String method,
-            String input,
-            List<String> needs,
-            Function<TestServer, String> send,
-            String shows) {
+            String method, String input, List<String> needs, Function<TestServer, String> send, String shows) {
         Case showing(String text) {
             return new Case(method, input, needs, send, text);
         }
@@ -77,7 +72,9 @@ class PermissionsTest {
         }
     }
 
-    @TempDir Path directory;
+    @TempDir
+    Path directory;
+
     private String session = "";
     private String query = "";
     private String template = "";
@@ -90,20 +87,12 @@ class PermissionsTest {
         return hasResponse ? new String(reply.body(), UTF_8) : "absent";
     }
 
-    private static Case reads(
-            String method, String name, String shows, List<String> needs, String... params) {
-        return new Case(
-                method,
-                name + List.of(params),
-                needs,
-                test -> read(test, method, name, params),
-                shows);
+    private static Case reads(String method, String name, String shows, List<String> needs, String... params) {
+        return new Case(method, name + List.of(params), needs, test -> read(test, method, name, params), shows);
     }
 
     private static Case writes(String method, String name, String body, String... needs) {
-        return writes(
-                ServerRequest.of(TestRoutes.named(method), name).withBody(body.getBytes(UTF_8)),
-                needs);
+        return writes(ServerRequest.of(TestRoutes.named(method), name).withBody(body.getBytes(UTF_8)), needs);
     }
 
     private static Case writes(ServerRequest request, String... needs) {
@@ -162,13 +151,7 @@ class PermissionsTest {
             all.add(reads("GET /v1/" + mesh, "web", "", List.of()));
         }
         all.add(reads("GET /v1/health/history", "", "web", both));
-        all.add(
-                reads(
-                        HealthSummaryEndpoint.SUMMARY.name(),
-                        "",
-                        "web is healthy",
-                        both,
-                        "service=web"));
+        all.add(reads(HealthSummaryEndpoint.SUMMARY.name(), "", "web is healthy", both, "service=web"));
         all.add(reads("GET /v1/internal/ui/nodes", "", "node1", List.of(N)));
         all.add(reads("GET /v1/internal/ui/node/", "node1", "web-check", both));
         all.add(reads("GET /v1/internal/ui/services", "", "web", both));
@@ -193,12 +176,7 @@ class PermissionsTest {
         all.add(reads("GET /v1/session/info/", session, "node1", sessions));
         all.add(reads("GET /v1/session/node/", "node1", "node1", sessions));
         all.add(reads("GET /v1/session/list", "", "node1", sessions));
-        all.add(
-                reads(
-                        QueryEndpoint.EXECUTE_REMOTE.name(),
-                        "{\"Service\": \"web\"}",
-                        "node1",
-                        both));
+        all.add(reads(QueryEndpoint.EXECUTE_REMOTE.name(), "{\"Service\": \"web\"}", "node1", both));
         all.add(reads(QueryEndpoint.EXECUTE.name(), "find", "node1", both));
         all.add(reads("GET /v1/coordinate/nodes", "", "", List.of()));
         all.add(reads("GET /v1/coordinate/node/", "node1", "", List.of()));
@@ -214,27 +192,16 @@ class PermissionsTest {
         all.add(writes("PUT /v1/session/destroy/", session, "", SESSION));
 
         String operator = "GET /v1/operator/";
-        for (String what :
-                List.of(
-                        "raft/configuration",
-                        "autopilot/configuration",
-                        "autopilot/health",
-                        "autopilot/state",
-                        "usage")) {
+        for (String what : List.of(
+                "raft/configuration", "autopilot/configuration", "autopilot/health", "autopilot/state", "usage")) {
             all.add(writes(operator + what, "", "", OPERATOR));
         }
-        all.add(
-                writes(
-                        ServerRequest.of(
-                                TestRoutes.named("DELETE /v1/operator/raft/peer"),
-                                "",
-                                Map.of("address", List.of("x"))),
-                        OPERATE));
+        all.add(writes(
+                ServerRequest.of(
+                        TestRoutes.named("DELETE /v1/operator/raft/peer"), "", Map.of("address", List.of("x"))),
+                OPERATE));
         Map<String, List<String>> x = Map.of("id", List.of("x"));
-        for (String what :
-                List.of(
-                        "DELETE /v1/operator/raft/peer",
-                        "POST /v1/operator/raft/transfer-leader")) {
+        for (String what : List.of("DELETE /v1/operator/raft/peer", "POST /v1/operator/raft/transfer-leader")) {
             all.add(writes(ServerRequest.of(TestRoutes.named(what), "", x), OPERATE));
         }
         all.add(writes("Catalog.ForceLeave", "node1", "", OPERATE));
@@ -291,32 +258,24 @@ class PermissionsTest {
 
     private static void addCatalogWrites(List<Case> all) {
         var bodies = new TreeMap<String, String[]>();
-        String node =
-                json("'Node':'node1','ID':'%s','Address':'127.0.0.1','NodeMeta':{'rack':'a'}", ID);
+        String node = json("'Node':'node1','ID':'%s','Address':'127.0.0.1','NodeMeta':{'rack':'a'}", ID);
         String web = ",'Service':{'Service':'web'}";
         bodies.put(node, needs(NODE));
-        for (String changed :
-                List.of(
-                        node.replace("node1", "NODE1"),
-                        node.replace(ID, ID.replace('a', 'b')),
-                        node.replace("127.0.0.1", "other"),
-                        node.replace("rack", "row"),
-                        node + ",'TaggedAddresses':{'wan':'other'}",
-                        node + ",'Locality':{'Region':'other'}")) {
+        for (String changed : List.of(
+                node.replace("node1", "NODE1"),
+                node.replace(ID, ID.replace('a', 'b')),
+                node.replace("127.0.0.1", "other"),
+                node.replace("rack", "row"),
+                node + ",'TaggedAddresses':{'wan':'other'}",
+                node + ",'Locality':{'Region':'other'}")) {
             bodies.put(changed + web, needs(NODE, WEB));
         }
         bodies.put(node.replace("node1", "node2"), needs(NODE, "node:node2:write"));
-        bodies.put(
-                "'Node':'node2','Address':'x','SkipNodeUpdate':true" + web,
-                needs("node:node2:write", WEB));
+        bodies.put("'Node':'node2','Address':'x','SkipNodeUpdate':true" + web, needs("node:node2:write", WEB));
         String unchanged = "'Node':'node1','SkipNodeUpdate':true";
         bodies.put(unchanged, needs(NODE));
-        serviceWrites()
-                .forEach(
-                        (service, needs) -> bodies.put(unchanged + ",'Service':" + service, needs));
-        checkWrites()
-                .forEach((check, needs) ->
-                        bodies.put(unchanged + ",'Checks':[{" + check + "}]", needs));
+        serviceWrites().forEach((service, needs) -> bodies.put(unchanged + ",'Service':" + service, needs));
+        checkWrites().forEach((check, needs) -> bodies.put(unchanged + ",'Checks':[{" + check + "}]", needs));
         bodies.put(
                 unchanged
                         + ",'Service':{'Service':'new'},'Checks':[{'Name':'a','ServiceID':'web'},"
@@ -339,12 +298,7 @@ class PermissionsTest {
                         ",'CheckID':'web-check'", NODE_OR_WEB,
                         ",'CheckID':'node-check'", NODE)
                 .forEach((target, need) ->
-                        all.add(
-                                writes(
-                                        "PUT /v1/catalog/deregister",
-                                        "",
-                                        json("{'Node':'node1'%s}", target),
-                                        need)));
+                        all.add(writes("PUT /v1/catalog/deregister", "", json("{'Node':'node1'%s}", target), need)));
     }
 
     private static void addTransactions(List<Case> all) {
@@ -369,11 +323,9 @@ class PermissionsTest {
         var writes = new TreeMap<String, String[]>();
         // A transaction without a write operation must use the other route.
         String setX = kv.formatted("set", "x") + ",";
-        reads.forEach((ops, needs) ->
-                writes.put(
-                        setX + ops,
-                        Stream.concat(Stream.of(needs), Stream.of("key:x:write"))
-                                .toArray(String[]::new)));
+        reads.forEach((ops, needs) -> writes.put(
+                setX + ops,
+                Stream.concat(Stream.of(needs), Stream.of("key:x:write")).toArray(String[]::new)));
         writes.put(setX + kv.formatted("check-not-exists", "app/a"), needs("key:x:write", KEY));
         reads.put(kv.formatted("check-not-exists", "app/a"), needs(KEY));
         for (String verb : List.of("set", "cas", "delete", "delete-cas", "lock", "unlock")) {
@@ -386,17 +338,13 @@ class PermissionsTest {
             writes.put(node.formatted(verb, byId), needs(NODE, "node:node2:write"));
         }
         for (String verb : List.of("set", "cas")) {
-            serviceWrites()
-                    .forEach((each, needs) -> writes.put(service.formatted(verb, each), needs));
+            serviceWrites().forEach((each, needs) -> writes.put(service.formatted(verb, each), needs));
             checkWrites().forEach((each, needs) -> writes.put(check.formatted(verb, each), needs));
         }
         for (String verb : List.of("delete", "delete-cas")) {
             writes.put(service.formatted(verb, "{'ID':'web','Service':'db'}"), needs(NODE_OR_WEB));
-            writes.put(
-                    check.formatted(verb, "'CheckID':'web-check','ServiceID':'db'"),
-                    needs(NODE_OR_WEB));
-            writes.put(
-                    check.formatted(verb, "'CheckID':'node-check','ServiceID':'web'"), needs(NODE));
+            writes.put(check.formatted(verb, "'CheckID':'web-check','ServiceID':'db'"), needs(NODE_OR_WEB));
+            writes.put(check.formatted(verb, "'CheckID':'node-check','ServiceID':'web'"), needs(NODE));
         }
         writes.put(
                 String.join(
@@ -410,17 +358,12 @@ class PermissionsTest {
 
         String read = TxnEndpoint.READ.name();
         String apply = TxnEndpoint.APPLY.name();
-        reads.forEach((ops, needs) ->
-                all.add(reads(read, json("{'Ops':[%s]}", ops), "", List.of(needs))));
-        writes.forEach(
-                (ops, needs) -> all.add(writes(apply, "", json("{'Ops':[%s]}", ops), needs)));
+        reads.forEach((ops, needs) -> all.add(reads(read, json("{'Ops':[%s]}", ops), "", List.of(needs))));
+        writes.forEach((ops, needs) -> all.add(writes(apply, "", json("{'Ops':[%s]}", ops), needs)));
         for (String key : List.of("app/a", "app/b")) {
             String need = "key:" + key + ":read";
-            for (String op :
-                    List.of(
-                            kv.formatted("get", key),
-                            kv.formatted("get-or-empty", key),
-                            kv.formatted("get-tree", "app/"))) {
+            for (String op : List.of(
+                    kv.formatted("get", key), kv.formatted("get-or-empty", key), kv.formatted("get-tree", "app/"))) {
                 all.add(reads(read, json("{'Ops':[%s]}", op), key, List.of(need)));
                 String withWrite = json("{'Ops':[%s]}", setX + op);
                 all.add(writes(apply, "", withWrite, "key:x:write", need).showing(key));
@@ -434,40 +377,30 @@ class PermissionsTest {
                 .forEach((route, name) -> all.add(reads(route, name, "\"find\"", read)));
         Map.of("GET /v1/query", "", "GET /v1/query/", template, "GET /v1/query/*/explain", "t-x")
                 .forEach((route, name) -> {
-                    all.add(
-                            reads(
-                                    route,
-                                    name,
-                                    "name_prefix_match",
-                                    List.of("query:t-:read," + ACL)));
+                    all.add(reads(route, name, "name_prefix_match", List.of("query:t-:read," + ACL)));
                     all.add(reads(route, name, "stored-secret", List.of(ACL)));
                 });
         all.add(reads("GET /v1/query", "", unnamed, List.of(ACL)));
 
         String service = "'Service':{'Service':'web'}";
         String sessionOrQuery = SESSION + ",query::write";
-        Map<String, String> definitions =
-                Map.of(
-                        "'Name':'new'",
-                        "query:new:write",
-                        "'Name':'new','Session':'" + session + "'",
-                        "query:new:write",
-                        "'Name':'new-','Template':{'Type':'name_prefix_match'}",
-                        "query_prefix:new-:write",
-                        "'Session':'" + session + "'",
-                        sessionOrQuery);
-        new TreeMap<>(definitions)
-                .forEach((fields, need) -> {
-                    String body = json("{%s,%s}", fields, service);
-                    all.add(writes("POST /v1/query", "", body, need));
-                    all.add(writes("PUT /v1/query/", query, body, QUERY, need));
-                });
+        Map<String, String> definitions = Map.of(
+                "'Name':'new'",
+                "query:new:write",
+                "'Name':'new','Session':'" + session + "'",
+                "query:new:write",
+                "'Name':'new-','Template':{'Type':'name_prefix_match'}",
+                "query_prefix:new-:write",
+                "'Session':'" + session + "'",
+                sessionOrQuery);
+        new TreeMap<>(definitions).forEach((fields, need) -> {
+            String body = json("{%s,%s}", fields, service);
+            all.add(writes("POST /v1/query", "", body, need));
+            all.add(writes("PUT /v1/query/", query, body, QUERY, need));
+        });
         // This is not a map, because the IDs are empty until the first server has been filled.
-        for (List<String> existing :
-                List.of(
-                        List.of(query, QUERY),
-                        List.of(template, "query_prefix:t-:write"),
-                        List.of(unnamed, sessionOrQuery))) {
+        for (List<String> existing : List.of(
+                List.of(query, QUERY), List.of(template, "query_prefix:t-:write"), List.of(unnamed, sessionOrQuery))) {
             String id = existing.getFirst();
             String renamed = json("{'Name':'new',%s}", service);
             all.add(writes("PUT /v1/query/", id, renamed, existing.getLast(), "query:new:write"));
@@ -477,8 +410,7 @@ class PermissionsTest {
 
     private static void addAclRoutes(List<Case> all) {
         String acl = " /v1/acl/";
-        for (String list :
-                List.of("tokens", "policies", "roles", "auth-methods", "binding-rules")) {
+        for (String list : List.of("tokens", "policies", "roles", "auth-methods", "binding-rules")) {
             all.add(reads("GET" + acl + list, "", "", List.of(READ_ACL)));
         }
         for (String kind : List.of("token", "policy", "role", "auth-method", "binding-rule")) {
@@ -506,16 +438,15 @@ class PermissionsTest {
         all.add(reads(AclEndpoint.GRANT.name(), "", "", List.of()));
         all.add(writes("POST /v1/internal/acl/authorize", "", "[]"));
         all.add(writes("POST /v1/acl/login", "", "{\"AuthMethod\":\"x\"}"));
-        for (String route :
-                List.of(
-                        "PUT /v1/acl/bootstrap",
-                        "POST /v1/acl/logout",
-                        "GET /v1/acl/replication",
-                        "GET /v1/acl/templated-policies",
-                        "GET /v1/acl/",
-                        "PUT /v1/acl/",
-                        "POST /v1/acl/",
-                        "DELETE /v1/acl/")) {
+        for (String route : List.of(
+                "PUT /v1/acl/bootstrap",
+                "POST /v1/acl/logout",
+                "GET /v1/acl/replication",
+                "GET /v1/acl/templated-policies",
+                "GET /v1/acl/",
+                "PUT /v1/acl/",
+                "POST /v1/acl/",
+                "DELETE /v1/acl/")) {
             all.add(writes(route, "", ""));
         }
     }
@@ -559,34 +490,23 @@ class PermissionsTest {
     }
 
     private TestServer filledServer() {
-        var test =
-                new TestServer(
-                        directory,
-                        AclConfig.enabledWith(DefaultPolicy.DENY),
-                        PermissionsTest::resolve);
+        var test = new TestServer(directory, AclConfig.enabledWith(DefaultPolicy.DENY), PermissionsTest::resolve);
         TokenContext.as(ALL, () -> fill(test) && addSecrets(test));
         return test;
     }
 
     private boolean addSecrets(TestServer test) {
         String service = "'Service':{'Service':'web'}";
-        template =
-                create(
-                        test,
-                        "POST /v1/query",
-                        json(
-                                "{'Name':'t-','Token':'stored-secret','Template':{'Type':'name_prefix_match'},%s}",
-                                service));
-        unnamed = create(test, "POST /v1/query", json("{'Session':'%s',%s}", session, service));
-        create(
+        template = create(
                 test,
-                "PUT /v1/acl/token",
-                json("{'AccessorID':'%s','SecretID':'%s'}", ID, TOKEN_SECRET));
+                "POST /v1/query",
+                json("{'Name':'t-','Token':'stored-secret','Template':{'Type':'name_prefix_match'},%s}", service));
+        unnamed = create(test, "POST /v1/query", json("{'Session':'%s',%s}", session, service));
+        create(test, "PUT /v1/acl/token", json("{'AccessorID':'%s','SecretID':'%s'}", ID, TOKEN_SECRET));
         create(
                 test,
                 "PUT /v1/acl/auth-method",
-                json(
-                        "{'Name':'jwt','Type':'jwt','Config':{'JWKSURL':'http://u:url-password@127.0.0.1:1/'}}"));
+                json("{'Name':'jwt','Type':'jwt','Config':{'JWKSURL':'http://u:url-password@127.0.0.1:1/'}}"));
         return true;
     }
 
@@ -603,12 +523,11 @@ class PermissionsTest {
         if (!testCase.needs().isEmpty() && isGranted(test, testCase, "")) {
             failures.add(testCase + ": granted without a token");
         }
-        PermissionProbes.insufficient(testCase.needs())
-                .forEach((restriction, rules) -> {
-                    if (isGranted(test, testCase, rules)) {
-                        failures.add(testCase + ": granted despite " + restriction);
-                    }
-                });
+        PermissionProbes.insufficient(testCase.needs()).forEach((restriction, rules) -> {
+            if (isGranted(test, testCase, rules)) {
+                failures.add(testCase + ": granted despite " + restriction);
+            }
+        });
     }
 
     private static boolean isGranted(TestServer test, Case testCase, String rules) {
@@ -624,16 +543,13 @@ class PermissionsTest {
     }
 
     private boolean fill(TestServer test) {
-        test.register(
-                """
+        test.register("""
                 {"ID": "%s", "Node": "node1", "Address": "127.0.0.1", "NodeMeta": {"rack": "a"},
                  "Service": {"Service": "web"},
                  "Checks": [{"CheckID": "web-check", "ServiceID": "web", "Status": "passing"},
                             {"CheckID": "node-check", "Status": "passing"}]}
-                """
-                        .formatted(ID));
-        test.register(
-                """
+                """.formatted(ID));
+        test.register("""
                 {"Node": "node1", "SkipNodeUpdate": true, "Service": {"Service": "db"}}
                 """);
         test.register(json("{'Node':'bystander','Address':'x','Service':{'Service':'cache'}}"));
@@ -655,12 +571,12 @@ class PermissionsTest {
             TokenContext.as(ALL, () -> fill(test));
             long before = lastIndex(test);
             String check = "{\"Node\":\"node1\",\"CheckID\":\"web-check\"}";
-            for (Case testCase :
-                    List.of(
-                            reads("GET /v1/query/", query, "", List.of()),
-                            writes("DELETE /v1/query/", query, ""),
-                            writes("PUT /v1/catalog/deregister", "", check))) {
-                assertThatThrownBy(() -> TokenContext.as("", () -> testCase.send().apply(test)))
+            for (Case testCase : List.of(
+                    reads("GET /v1/query/", query, "", List.of()),
+                    writes("DELETE /v1/query/", query, ""),
+                    writes("PUT /v1/catalog/deregister", "", check))) {
+                assertThatThrownBy(
+                                () -> TokenContext.as("", () -> testCase.send().apply(test)))
                         .hasMessageContaining(DENIED)
                         .hasMessageNotContainingAny("\"find\"", "\"web\"");
             }
@@ -671,27 +587,25 @@ class PermissionsTest {
     }
 
     /**
-     * Calls every route with a read-only token, once for each combination of a sample path
-     * parameter and a sample request body. None of these calls may append to the Raft log.
+     * Calls every route with a read-only token, once for each combination of a sample path parameter and a sample
+     * request body. None of these calls may append to the Raft log.
      */
     @Test
     void callerWithoutWritePermissionCannotAppendToLog() {
         String readOnly = ALL.replace("write", "read");
         String get = "\"KV\":{\"Verb\":\"get-or-empty\",\"Key\":\"app/a\",\"Value\":\"eA==\"}";
-        String setNode =
-                "\"Node\":{\"Verb\":\"set\",\"Node\":{\"Node\":\"node1\",\"Address\":\"x\"}}";
-        List<String> bodies =
-                List.of(
-                        "",
-                        "{}",
-                        "{\"Ops\":[]}",
-                        "{\"Ops\":[{}]}",
-                        "{\"Ops\":[{" + get + "}]}",
-                        "{\"Ops\":[{" + get + "," + setNode + "}]}",
-                        "{\"Ops\":[{\"KV\":{\"Verb\":\"unknown\",\"Key\":\"a\"}}]}",
-                        "{\"Node\":\"node1\",\"SkipNodeUpdate\":true}",
-                        "{\"Node\":\"node1\",\"ID\":\"" + ID + "\",\"Address\":\"127.0.0.1\"}",
-                        "{\"Node\":\"absent\",\"ServiceID\":\"absent\"}");
+        String setNode = "\"Node\":{\"Verb\":\"set\",\"Node\":{\"Node\":\"node1\",\"Address\":\"x\"}}";
+        List<String> bodies = List.of(
+                "",
+                "{}",
+                "{\"Ops\":[]}",
+                "{\"Ops\":[{}]}",
+                "{\"Ops\":[{" + get + "}]}",
+                "{\"Ops\":[{" + get + "," + setNode + "}]}",
+                "{\"Ops\":[{\"KV\":{\"Verb\":\"unknown\",\"Key\":\"a\"}}]}",
+                "{\"Node\":\"node1\",\"SkipNodeUpdate\":true}",
+                "{\"Node\":\"node1\",\"ID\":\"" + ID + "\",\"Address\":\"127.0.0.1\"}",
+                "{\"Node\":\"absent\",\"ServiceID\":\"absent\"}");
         try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
             TokenContext.as(ALL, () -> fill(test));
             var appended = new ArrayList<String>();
@@ -699,14 +613,9 @@ class PermissionsTest {
             for (String method : test.server.handlers().names()) {
                 for (String name : List.of("", ID, session, query)) {
                     for (String body : bodies) {
-                        var _ =
-                                catchThrowable(() ->
-                                        TokenContext.as(
-                                                readOnly,
-                                                () ->
-                                                        writes(method, name, body)
-                                                                .send()
-                                                                .apply(test)));
+                        var _ = catchThrowable(() -> TokenContext.as(
+                                readOnly,
+                                () -> writes(method, name, body).send().apply(test)));
                     }
                 }
                 long next = lastIndex(test);
@@ -722,72 +631,64 @@ class PermissionsTest {
     @Test
     void transactionReadLimitCountsOnlyVisibleKeys() {
         String ownRules = "key_prefix \"shared/mine/\" { policy = \"write\" }";
-        String txn =
-                "{\"Ops\":[%1$s,%1$s,{\"KV\":{\"Verb\":\"delete\",\"Key\":\"shared/mine/x\"}}]}";
+        String txn = "{\"Ops\":[%1$s,%1$s,{\"KV\":{\"Verb\":\"delete\",\"Key\":\"shared/mine/x\"}}]}";
         String op = "{\"KV\":{\"Verb\":\"%s\",\"Key\":\"%s\"}}";
         try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
-            for (String read :
-                    List.of(
-                            op.formatted("get", "shared/secret"),
-                            op.formatted("get-or-empty", "shared/secret"),
-                            op.formatted("get-tree", "shared/s"),
-                            op.formatted("get-tree", "shared/"))) {
+            for (String read : List.of(
+                    op.formatted("get", "shared/secret"),
+                    op.formatted("get-or-empty", "shared/secret"),
+                    op.formatted("get-tree", "shared/s"),
+                    op.formatted("get-tree", "shared/"))) {
                 Case testCase = writes(TxnEndpoint.APPLY.name(), "", txn.formatted(read));
                 TokenContext.as(ALL, () -> test.kv(KvWrite.Verb.DELETE, "shared/secret", "", 0, 0));
-                String withoutSecret = TokenContext.as(ownRules, () -> testCase.send().apply(test));
+                String withoutSecret =
+                        TokenContext.as(ownRules, () -> testCase.send().apply(test));
                 TokenContext.as(ALL, () -> test.put("shared/secret", "x".repeat(524_200)));
                 assertThat(TokenContext.as(ownRules, () -> testCase.send().apply(test)))
                         .isEqualTo(withoutSecret);
-                assertThatThrownBy(() -> TokenContext.as(ALL, () -> testCase.send().apply(test)))
+                assertThatThrownBy(
+                                () -> TokenContext.as(ALL, () -> testCase.send().apply(test)))
                         .hasMessageContaining("at most 1 MiB");
             }
         }
     }
 
     private static long lastIndex(TestServer test) {
-        return TokenContext.as(
-                ALL,
-                () -> {
-                    test.put("last", Long.toString(System.nanoTime()));
-                    return test.index("GET /v1/kv/", "last");
-                });
+        return TokenContext.as(ALL, () -> {
+            test.put("last", Long.toString(System.nanoTime()));
+            return test.index("GET /v1/kv/", "last");
+        });
     }
 
     @Test
     void indexesAndErrorsDoNotRevealHiddenObjects() {
         try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
-            TokenContext.as(
-                    ALL,
-                    () -> {
-                        test.put("app/a", "1");
-                        test.register(
-                                """
+            TokenContext.as(ALL, () -> {
+                test.put("app/a", "1");
+                test.register("""
                                 {"Node": "Hidden", "Address": "x",
                                  "Service": {"ID": "i1", "Service": "secret"}}
                                 """);
-                        return test.put("other", "1");
-                    });
+                return test.put("other", "1");
+            });
             assertThat(test.get("GET /v1/kv/", "app/", "keys").index())
                     .isEqualTo(test.get("GET /v1/kv/", "none/", "keys").index());
             for (String method : List.of("GET /v1/health/service/", "GET /v1/catalog/service/")) {
                 assertThat(test.index(method, "secret")).isEqualTo(test.index(method, "none"));
                 String seen = "token=service \"secret\" { policy = \"read\" }";
-                assertThat(test.index(method, "secret", seen))
-                        .isGreaterThan(test.index(method, "none"));
+                assertThat(test.index(method, "secret", seen)).isGreaterThan(test.index(method, "none"));
             }
 
             String take =
                     "{\"Node\":\"hidden\",\"SkipNodeUpdate\":true,\"Service\":{\"ID\":\"i1\",\"Service\":\"mine\"}}";
             String remove = "{\"Node\":\"hidden\",\"ServiceID\":\"i1\"}";
-            for (Case testCase :
-                    List.of(
-                            writes(AgentNodeEndpoint.REGISTER.name(), "", take),
-                            writes("PUT /v1/catalog/deregister", "", remove),
-                            writes("PUT /v1/session/create", "", "{\"Node\":\"hidden\"}"))) {
-                assertThatThrownBy(() ->
-                                TokenContext.as(
-                                        rule("service", "mine", "write"),
-                                        () -> testCase.send().apply(test)))
+            for (Case testCase : List.of(
+                    writes(AgentNodeEndpoint.REGISTER.name(), "", take),
+                    writes("PUT /v1/catalog/deregister", "", remove),
+                    writes("PUT /v1/session/create", "", "{\"Node\":\"hidden\"}"))) {
+                assertThatThrownBy(() -> TokenContext.as(
+                                rule("service", "mine", "write"),
+                                () -> testCase.send().apply(test)))
                         .as(testCase.method())
                         .hasMessageContaining(DENIED)
                         .hasMessageNotContainingAny("Hidden", "secret");
@@ -805,23 +706,17 @@ class PermissionsTest {
             String withWrite = tree.replace("]", json(",{'KV':{'Verb':'set','Key':'x'}}]"));
             String writeX = rule("key", "x", "write");
             var failures = new ArrayList<String>();
-            for (Case testCase :
-                    List.of(
-                            reads("GET /v1/kv/", "app/", "app/a", needs, "keys"),
-                            reads("GET /v1/kv/", "app/", "app/a", needs, "recurse"),
-                            reads(TxnEndpoint.READ.name(), tree, "app/a", needs),
-                            writes(
-                                            TxnEndpoint.APPLY.name(),
-                                            "",
-                                            withWrite,
-                                            needs.toArray(String[]::new))
-                                    .showing("app/a"))) {
+            for (Case testCase : List.of(
+                    reads("GET /v1/kv/", "app/", "app/a", needs, "keys"),
+                    reads("GET /v1/kv/", "app/", "app/a", needs, "recurse"),
+                    reads(TxnEndpoint.READ.name(), tree, "app/a", needs),
+                    writes(TxnEndpoint.APPLY.name(), "", withWrite, needs.toArray(String[]::new))
+                            .showing("app/a"))) {
                 checkDenied(test, testCase, failures);
-                assertThat(
-                                isGranted(
-                                        test,
-                                        testCase,
-                                        PermissionProbes.sufficient(needs).getFirst() + writeX))
+                assertThat(isGranted(
+                                test,
+                                testCase,
+                                PermissionProbes.sufficient(needs).getFirst() + writeX))
                         .as("%s", testCase)
                         .isTrue();
             }
@@ -834,15 +729,14 @@ class PermissionsTest {
         var config = AclConfig.enabledWith(DefaultPolicy.WARN).withInitialManagement("root");
         try (var test = new TestServer(directory, config)) {
             await().ignoreExceptions()
-                    .until(() ->
-                            test.text("GET /v1/acl/token/self", "", "token=root").contains("root"));
+                    .until(() -> test.text("GET /v1/acl/token/self", "", "token=root")
+                            .contains("root"));
             assertThat(test.put("app/a", "1")).isTrue();
             assertThat(test.text("GET /v1/kv/", "app/a")).contains("app/a");
             assertThat(AclDenials.all()).anyMatch(each -> each.name().equals("app/a"));
             assertThat(TokenContext.<Boolean, ApiException>as("stale", () -> test.put("b", "1")))
                     .isTrue();
-            assertThat(AclDenials.all())
-                    .anyMatch(each -> each.accessorId().equals("unknown token"));
+            assertThat(AclDenials.all()).anyMatch(each -> each.accessorId().equals("unknown token"));
             fill(test);
             assertThat(writes("PUT /v1/session/destroy/", session, "").send().apply(test))
                     .isEqualTo("true");
@@ -851,7 +745,8 @@ class PermissionsTest {
             assertThat(isGranted(test, save, "")).isFalse();
             Case tokens = reads("GET /v1/acl/tokens", "", "", List.of());
             assertThat(isGranted(test, tokens, "")).isFalse();
-            assertThat(isGranted(test, writes("PUT /v1/acl/token", "", "{}"), "")).isFalse();
+            assertThat(isGranted(test, writes("PUT /v1/acl/token", "", "{}"), ""))
+                    .isFalse();
         }
     }
 }

@@ -17,8 +17,8 @@ public final class RandomWrites {
     private RandomWrites() {}
 
     /**
-     * Returns catalog, health, session and KV queries. They cover the names that {@link #writeOne}
-     * uses, and one name that it never uses.
+     * Returns catalog, health, session and KV queries. They cover the names that {@link #writeOne} uses, and one name
+     * that it never uses.
      */
     public static List<ServerRequest> queries() {
         var all = new ArrayList<ServerRequest>();
@@ -45,31 +45,25 @@ public final class RandomWrites {
         return all;
     }
 
-    /**
-     * Performs one random write. Some writes invalidate a session, which releases or deletes its
-     * key.
-     */
+    /** Performs one random write. Some writes invalidate a session, which releases or deletes its key. */
     public static void writeOne(TestServer test, SplittableRandom random) {
         String node = "n" + (1 + random.nextInt(2));
         String name = NAMES.get(random.nextInt(NAMES.size()));
         String key = KEYS.get(random.nextInt(KEYS.size()));
         switch (random.nextInt(7)) {
             case 0, 1 ->
-                    test.register(
-                            """
+                test.register("""
                             {"Node":"%s","Address":"10.0.0.%d","Service":{"ID":"%s","Service":"%s","Port":%d},
                              "Checks":[{"CheckID":"c","Name":"c","Status":"%s","ServiceID":"%s"}]}
-                            """
-                                    .formatted(
-                                            node,
-                                            random.nextInt(2),
-                                            name,
-                                            name,
-                                            random.nextInt(3),
-                                            random.nextBoolean() ? "passing" : "critical",
-                                            name));
-            case 2 ->
-                    test.deregister("{\"Node\":\"%s\",\"ServiceID\":\"%s\"}".formatted(node, name));
+                            """.formatted(
+                                node,
+                                random.nextInt(2),
+                                name,
+                                name,
+                                random.nextInt(3),
+                                random.nextBoolean() ? "passing" : "critical",
+                                name));
+            case 2 -> test.deregister("{\"Node\":\"%s\",\"ServiceID\":\"%s\"}".formatted(node, name));
             case 3 -> test.kv(KvWrite.Verb.DELETE_TREE, key, "", 0, 0);
             case 4 -> {
                 if (random.nextInt(8) == 0) {

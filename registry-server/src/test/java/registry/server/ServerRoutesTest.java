@@ -17,7 +17,8 @@ import registry.server.kv.KvEndpoint;
 import registry.server.operator.OperatorEndpoint;
 
 class ServerRoutesTest {
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     @Test
     void serverHandlesExactlyTheRoutesThatAgentsKnow() {
@@ -42,15 +43,15 @@ class ServerRoutesTest {
         assertThatThrownBy(() -> test.server.call(put))
                 .isInstanceOf(ApiException.class)
                 .hasMessageContaining("does not support the parameter \"newer\"");
-        assertThat(test.server.call(ServerRequest.of(KvEndpoint.GET, "key")).found()).isFalse();
+        assertThat(test.server.call(ServerRequest.of(KvEndpoint.GET, "key")).found())
+                .isFalse();
     }
 
     @Test
     void rejectsBodyOfQueryThatTakesNone() {
         var get = ServerRequest.of(KvEndpoint.GET, "key").withBody("x".getBytes(UTF_8));
 
-        assertThatThrownBy(() -> test.server.call(get))
-                .hasMessageContaining("does not accept a request body");
+        assertThatThrownBy(() -> test.server.call(get)).hasMessageContaining("does not accept a request body");
     }
 
     @Test
@@ -71,26 +72,21 @@ class ServerRoutesTest {
         assertThatThrownBy(() -> test.server.call(putIgnoring("harmless,cas")))
                 .isInstanceOf(ApiException.class)
                 .hasMessageContaining("too old to support the parameter \"cas\" of PUT /v1/kv/");
-        assertThat(test.server.call(ServerRequest.of(KvEndpoint.GET, "key")).found()).isFalse();
+        assertThat(test.server.call(ServerRequest.of(KvEndpoint.GET, "key")).found())
+                .isFalse();
     }
 
     @Test
     void appliesWriteIfAgentIgnoredOnlyUnknownParameters() throws InterruptedException {
         test.server.call(putIgnoring("harmless,stale"));
 
-        assertThat(test.server.call(ServerRequest.of(KvEndpoint.GET, "key")).found()).isTrue();
+        assertThat(test.server.call(ServerRequest.of(KvEndpoint.GET, "key")).found())
+                .isTrue();
     }
 
     @Test
     void conflictingFlagsErrorOmitsIgnoredParameters() {
-        var params =
-                Map.of(
-                        "cas",
-                        List.of("1"),
-                        "acquire",
-                        List.of("s"),
-                        IgnoredParams.PARAM,
-                        List.of("x"));
+        var params = Map.of("cas", List.of("1"), "acquire", List.of("s"), IgnoredParams.PARAM, List.of("x"));
 
         assertThatThrownBy(() -> test.server.call(ServerRequest.of(KvEndpoint.PUT, "key", params)))
                 .hasMessageEndingWith("Conflicting flags: acquire=s&cas=1");
@@ -103,15 +99,12 @@ class ServerRoutesTest {
     @Test
     void olderAgentCanReportEveryUrlParameterOfWrites() {
         var olderRoute = new RpcRoute.Unknown("PUT /v1/older", RpcRoute.Kind.WRITE);
-        List<String> params =
-                ServerRoutes.all().stream()
-                        .filter(route -> route.isPublic() && route.kind() == RpcRoute.Kind.WRITE)
-                        .flatMap(route -> route.params().stream())
-                        .filter(param -> !param.startsWith("_") && !olderRoute.accepts(param))
-                        .toList();
+        List<String> params = ServerRoutes.all().stream()
+                .filter(route -> route.isPublic() && route.kind() == RpcRoute.Kind.WRITE)
+                .flatMap(route -> route.params().stream())
+                .filter(param -> !param.startsWith("_") && !olderRoute.accepts(param))
+                .toList();
 
-        assertThat(IgnoredParams.encode(olderRoute, params))
-                .contains("cas")
-                .isEqualTo(String.join(",", params));
+        assertThat(IgnoredParams.encode(olderRoute, params)).contains("cas").isEqualTo(String.join(",", params));
     }
 }

@@ -15,19 +15,17 @@ import registry.server.catalog.CatalogEndpoint;
 import registry.server.kv.KvEndpoint;
 
 class ServerTest {
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     @Test
     void readsReturnEarlierWrites() {
         assertThat(test.put("a", "1")).isTrue();
         assertThat(test.text("GET /v1/kv/", "a", "raw")).isEqualTo("1");
-        assertThat(
-                        test.register(
-                                "{\"Node\":\"b1\",\"Address\":\"10.0.0.1\",\"Service\":{\"Service\":\"bs\",\"Port\":1}}"))
+        assertThat(test.register(
+                        "{\"Node\":\"b1\",\"Address\":\"10.0.0.1\",\"Service\":{\"Service\":\"bs\",\"Port\":1}}"))
                 .isTrue();
-        assertThat(test.text("GET /v1/health/service/", "bs"))
-                .isEqualTo(
-                        """
+        assertThat(test.text("GET /v1/health/service/", "bs")).isEqualTo("""
                         [{"Node":{"ID":"","Node":"b1","Address":"10.0.0.1","Datacenter":"dc1",\
                         "TaggedAddresses":null,"Meta":null,"CreateIndex":2,"ModifyIndex":2},\
                         "Service":{"ID":"bs","Service":"bs","Tags":[],"Address":"","Meta":null,\
@@ -48,11 +46,8 @@ class ServerTest {
         assertThatThrownBy(() -> test.put("a", "2"))
                 .isInstanceOf(ApiException.class)
                 .hasMessage("No cluster leader");
-        ApiResponse stale =
-                TestServer.get(
-                        test.callAsync(
-                                ServerRequest.of(KvEndpoint.GET, "a", request.params())
-                                        .with(Consistency.STALE)));
+        ApiResponse stale = TestServer.get(test.callAsync(
+                ServerRequest.of(KvEndpoint.GET, "a", request.params()).with(Consistency.STALE)));
         assertThat(stale.found()).isTrue();
         assertThat(stale.queryMeta().leader()).isFalse();
     }
@@ -61,12 +56,10 @@ class ServerTest {
     void rejectsStaleReadsBeforeReceivingAnyState() {
         test.consensus.depose();
         var stale = ServerRequest.of(CatalogEndpoint.NODES).with(Consistency.STALE);
-        assertThatThrownBy(() -> TestServer.get(test.callAsync(stale)))
-                .hasRootCauseMessage("No cluster leader");
+        assertThatThrownBy(() -> TestServer.get(test.callAsync(stale))).hasRootCauseMessage("No cluster leader");
         // Simulate a new server that knows its leader but has not received any state yet.
         test.consensus.follow("another");
-        assertThatThrownBy(() -> TestServer.get(test.callAsync(stale)))
-                .hasRootCauseMessage("No cluster leader");
+        assertThatThrownBy(() -> TestServer.get(test.callAsync(stale))).hasRootCauseMessage("No cluster leader");
         test.consensus.elect();
         test.put("a", "1");
         test.consensus.follow("another");
@@ -88,8 +81,7 @@ class ServerTest {
         var consistent = ServerRequest.of(KvEndpoint.GET, "a").with(Consistency.CONSISTENT);
         assertThat(TestServer.get(test.callAsync(consistent)).index()).isEqualTo(1);
         test.consensus.depose();
-        assertThatThrownBy(() -> TestServer.get(test.callAsync(consistent)))
-                .hasRootCauseMessage("No cluster leader");
+        assertThatThrownBy(() -> TestServer.get(test.callAsync(consistent))).hasRootCauseMessage("No cluster leader");
     }
 
     /** The leader has not noticed the partition yet, and another one may have been elected. */
@@ -102,8 +94,7 @@ class ServerTest {
         test.consensus.loseQuorum();
 
         assertThat(TestServer.get(test.callAsync(ordinary)).found()).isTrue();
-        assertThatThrownBy(() -> TestServer.get(test.callAsync(consistent)))
-                .hasRootCauseMessage("No cluster leader");
+        assertThatThrownBy(() -> TestServer.get(test.callAsync(consistent))).hasRootCauseMessage("No cluster leader");
         // A read that does not block is first tried on the I/O thread.
         assertThat(test.server.tryQuery(ordinary)).isNotNull();
         assertThat(test.server.tryQuery(consistent)).isNull();

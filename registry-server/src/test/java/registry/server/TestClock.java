@@ -7,8 +7,8 @@ import java.util.function.LongSupplier;
 import registry.common.task.Clock;
 
 /**
- * A clock whose readings the test controls, while its timers and threads are real. Unlike {@code
- * VirtualClock}, it supports tasks that block, such as those that propose Raft commands.
+ * A clock whose readings the test controls, while its timers and threads are real. Unlike {@code VirtualClock}, it
+ * supports tasks that block, such as those that propose Raft commands.
  */
 public record TestClock(LongSupplier nanoTime, InstantSource wallClock) implements Clock {
     @Override

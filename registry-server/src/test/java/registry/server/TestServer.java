@@ -42,8 +42,8 @@ import registry.server.state.State;
 import registry.server.state.StateCodec;
 
 /**
- * A test server that runs on {@link LocalConsensus} with a manual clock and fake gossip. It
- * provides helper methods for common requests.
+ * A test server that runs on {@link LocalConsensus} with a manual clock and fake gossip. It provides helper methods for
+ * common requests.
  */
 public final class TestServer implements AutoCloseable {
     /** A gossip membership that the test controls. */
@@ -84,8 +84,7 @@ public final class TestServer implements AutoCloseable {
             put(name, address, rpcPort, state, "");
         }
 
-        public void put(
-                String name, String address, int rpcPort, MembershipView.State state, String id) {
+        public void put(String name, String address, int rpcPort, MembershipView.State state, String id) {
             put(name, address, rpcPort, state, id, Map.of());
         }
 
@@ -145,31 +144,25 @@ public final class TestServer implements AutoCloseable {
      * @param tokens the token resolver, or null to use the server's default
      */
     TestServer(Path dataDir, AclConfig acl, @Nullable TokenResolver tokens) {
-        var config =
-                ServerConfig.of(
-                        dataDir,
-                        builder -> {
-                            builder.nodeName = "n1";
-                            builder.options =
-                                    ServerConfig.Options.of(options -> {
-                                        options.electionTimeoutMillis = 300;
-                                        options.raftSnapshotBytes = 1 << 20;
-                                    });
-                            builder.reconnectTimeout = RECONNECT_TIMEOUT;
-                            builder.acl = acl;
-                            builder.typeOf = definition -> definition.tcp() == null ? "" : "tcp";
-                        });
+        var config = ServerConfig.of(dataDir, builder -> {
+            builder.nodeName = "n1";
+            builder.options = ServerConfig.Options.of(options -> {
+                options.electionTimeoutMillis = 300;
+                options.raftSnapshotBytes = 1 << 20;
+            });
+            builder.reconnectTimeout = RECONNECT_TIMEOUT;
+            builder.acl = acl;
+            builder.typeOf = definition -> definition.tcp() == null ? "" : "tcp";
+        });
         var clock = new TestClock(nanos::get, InstantSource.system());
         var created = new LocalConsensus[1];
         var factory = LocalConsensus.into(created);
-        Consumer<String> halt =
-                line -> {
-                    throw new AssertionError(line);
-                };
-        server =
-                tokens == null
-                        ? new Server(config, factory, members, clock, halt)
-                        : new Server(config, tokens, factory, members, clock, halt);
+        Consumer<String> halt = line -> {
+            throw new AssertionError(line);
+        };
+        server = tokens == null
+                ? new Server(config, factory, members, clock, halt)
+                : new Server(config, tokens, factory, members, clock, halt);
         consensus = created[0];
     }
 
@@ -179,15 +172,13 @@ public final class TestServer implements AutoCloseable {
 
         /** Starts the read, and returns when it has completed or is blocked. */
         public Pending(Callable<ApiResponse> read) {
-            thread =
-                    Thread.ofVirtual()
-                            .start(() -> {
-                                try {
-                                    complete(read.call());
-                                } catch (Exception e) {
-                                    completeExceptionally(e);
-                                }
-                            });
+            thread = Thread.ofVirtual().start(() -> {
+                try {
+                    complete(read.call());
+                } catch (Exception e) {
+                    completeExceptionally(e);
+                }
+            });
             while (!isDone()
                     && thread.getState() != Thread.State.WAITING
                     && thread.getState() != Thread.State.TIMED_WAITING) {
@@ -216,10 +207,7 @@ public final class TestServer implements AutoCloseable {
         return write("PUT /v1/catalog/register", json);
     }
 
-    /**
-     * Sends a catalog registration through the internal route that agents use to register their own
-     * node.
-     */
+    /** Sends a catalog registration through the internal route that agents use to register their own node. */
     public boolean registerAsAgent(String json) {
         return write(AgentNodeEndpoint.REGISTER.name(), json);
     }
@@ -230,9 +218,7 @@ public final class TestServer implements AutoCloseable {
 
     private boolean write(String method, String json) {
         return Boolean.parseBoolean(
-                write(
-                        server,
-                        ServerRequest.of(TestRoutes.named(method)).withBody(json.getBytes(UTF_8))));
+                write(server, ServerRequest.of(TestRoutes.named(method)).withBody(json.getBytes(UTF_8))));
     }
 
     public boolean put(String key, String value) {
@@ -278,8 +264,7 @@ public final class TestServer implements AutoCloseable {
      * @param verb {@code destroy} or {@code renew}
      */
     public String session(String verb, String id) {
-        return write(
-                server, ServerRequest.of(TestRoutes.named("PUT /v1/session/" + verb + "/"), id));
+        return write(server, ServerRequest.of(TestRoutes.named("PUT /v1/session/" + verb + "/"), id));
     }
 
     /** Sends a write and returns the response body as text. */
@@ -298,8 +283,7 @@ public final class TestServer implements AutoCloseable {
      * @param body the object to send as JSON
      */
     public JsonNode write(String route, String name, Object body) {
-        ServerRequest request =
-                ServerRequest.of(TestRoutes.named(route), name).withBody(Json.write(body));
+        ServerRequest request = ServerRequest.of(TestRoutes.named(route), name).withBody(Json.write(body));
         return Json.tree(write(server, request).getBytes(UTF_8));
     }
 
@@ -310,25 +294,22 @@ public final class TestServer implements AutoCloseable {
     /**
      * Builds a query.
      *
-     * @param name the name in the request path. For a route that takes a request body, the value is
-     *     sent as the body instead.
-     * @param params query parameters such as {@code "tag=a"} or {@code "recurse"}. The special
-     *     parameter {@code "token=secret"} sets the caller's token.
+     * @param name the name in the request path. For a route that takes a request body, the value is sent as the body
+     *     instead.
+     * @param params query parameters such as {@code "tag=a"} or {@code "recurse"}. The special parameter
+     *     {@code "token=secret"} sets the caller's token.
      */
-    public static ServerRequest query(
-            String method, String name, long minIndex, Duration maxWait, String... params) {
+    public static ServerRequest query(String method, String name, long minIndex, Duration maxWait, String... params) {
         Map<String, List<String>> parsed = new TreeMap<>();
         for (String param : params) {
             String[] pair = param.split("=", 2);
-            parsed.computeIfAbsent(pair[0], first -> new ArrayList<>())
-                    .add(pair.length == 1 ? "" : pair[1]);
+            parsed.computeIfAbsent(pair[0], first -> new ArrayList<>()).add(pair.length == 1 ? "" : pair[1]);
         }
         List<String> token = parsed.remove("token");
         RpcRoute route = TestRoutes.named(method);
-        ServerRequest request =
-                route.has(RouteFlag.QUERY_BODY)
-                        ? ServerRequest.of(route, "", parsed).withBody(name.getBytes(UTF_8))
-                        : ServerRequest.of(route, name, parsed);
+        ServerRequest request = route.has(RouteFlag.QUERY_BODY)
+                ? ServerRequest.of(route, "", parsed).withBody(name.getBytes(UTF_8))
+                : ServerRequest.of(route, name, parsed);
         request = request.waiting(minIndex, maxWait);
         return token == null ? request : request.withToken(token.getFirst());
     }
@@ -353,20 +334,16 @@ public final class TestServer implements AutoCloseable {
         return get(method, name, params).index();
     }
 
-    /**
-     * Returns the value of {@code field} in each element of a list response. A slash selects a
-     * nested field.
-     */
+    /** Returns the value of {@code field} in each element of a list response. A slash selects a nested field. */
     public List<String> list(String method, String name, String field, String... params) {
         List<String> values = new ArrayList<>();
-        Json.tree(get(method, name, params).body())
-                .forEach(row -> {
-                    var node = row;
-                    for (String part : Arrays.asList(field.split("/"))) {
-                        node = node.path(part);
-                    }
-                    values.add(node.asText());
-                });
+        Json.tree(get(method, name, params).body()).forEach(row -> {
+            var node = row;
+            for (String part : Arrays.asList(field.split("/"))) {
+                node = node.path(part);
+            }
+            values.add(node.asText());
+        });
         return values;
     }
 

@@ -30,14 +30,13 @@ import registry.server.fsm.LogProposer;
 import registry.server.kv.KvOp;
 
 /**
- * Tests that random writes by other users neither change the index of an application's data nor end
- * its blocking queries. Clients use the index as a version, and react whenever a query returns.
+ * Tests that random writes by other users neither change the index of an application's data nor end its blocking
+ * queries. Clients use the index as a version, and react whenever a query returns.
  */
 class UnrelatedWritesTest {
     private static final long SEED = Long.getLong("registry.seed", 1);
 
-    private static final String APP_RULES =
-            """
+    private static final String APP_RULES = """
             key_prefix "app/" { policy = "read" }
             key_prefix "app/secret/" { policy = "deny" }
             service "web" { policy = "read" }
@@ -50,36 +49,35 @@ class UnrelatedWritesTest {
     private String appToken;
     private int version;
 
-    @TempDir Path dataDir;
-    @AutoClose private TestServer test;
+    @TempDir
+    Path dataDir;
+
+    @AutoClose
+    private TestServer test;
 
     @BeforeEach
     void start() {
-        test =
-                new TestServer(
-                        dataDir,
-                        AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement("root"));
+        test = new TestServer(dataDir, AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement("root"));
         await().ignoreExceptions()
-                .until(() ->
-                        test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
+                .until(() -> test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
         asRoot(this::writeAppData);
-        appPolicy =
-                write("PUT /v1/acl/policy", "", Map.of("Name", "app", "Rules", APP_RULES))
-                        .path("ID")
-                        .asText();
-        appToken = write("PUT /v1/acl/token", "", linkingAppPolicy()).path("SecretID").asText();
+        appPolicy = write("PUT /v1/acl/policy", "", Map.of("Name", "app", "Rules", APP_RULES))
+                .path("ID")
+                .asText();
+        appToken = write("PUT /v1/acl/token", "", linkingAppPolicy())
+                .path("SecretID")
+                .asText();
     }
 
     @Test
     void unrelatedWritesKeepIndexesAndEndNoQuery() {
-        List<ServerRequest> withOwnIndex =
-                List.of(
-                        query("GET /v1/kv/", "app/leader"),
-                        query("GET /v1/kv/", "app/", "recurse"),
-                        query("GET /v1/kv/", "app/", "keys"),
-                        query("GET /v1/catalog/service/", "web"),
-                        query("GET /v1/health/service/", "web"),
-                        query("GET /v1/health/service/", "web", "passing"));
+        List<ServerRequest> withOwnIndex = List.of(
+                query("GET /v1/kv/", "app/leader"),
+                query("GET /v1/kv/", "app/", "recurse"),
+                query("GET /v1/kv/", "app/", "keys"),
+                query("GET /v1/catalog/service/", "web"),
+                query("GET /v1/health/service/", "web"),
+                query("GET /v1/health/service/", "web", "passing"));
         // These reads report the index of a whole table, which the other users advance.
         List<ServerRequest> withSharedIndex =
                 List.of(query("GET /v1/health/checks/", "web"), query("GET /v1/kv/", "app/next"));
@@ -89,8 +87,7 @@ class UnrelatedWritesTest {
             Map<ServerRequest, Long> indexes = indexes(withOwnIndex);
             Map<ServerRequest, TestServer.Pending> open = new LinkedHashMap<>();
             indexes.forEach((query, index) -> open.put(query, watch(query, index)));
-            indexes(withSharedIndex)
-                    .forEach((query, index) -> open.put(query, watch(query, index)));
+            indexes(withSharedIndex).forEach((query, index) -> open.put(query, watch(query, index)));
 
             for (int i = 0; i < 10; i++) {
                 asRoot(this::writeAsNeighbor);
@@ -109,10 +106,9 @@ class UnrelatedWritesTest {
                 test.put("app/next", "");
                 test.kv(Verb.DELETE, "app/next", "", 0, 0);
             });
-            open.forEach((query, pending) ->
-                    assertThat(TestServer.get(pending).index())
-                            .as("%s: %s", description, query)
-                            .isGreaterThan(lastUnrelatedIndex));
+            open.forEach((query, pending) -> assertThat(TestServer.get(pending).index())
+                    .as("%s: %s", description, query)
+                    .isGreaterThan(lastUnrelatedIndex));
             // The expiry of this deletion under the prefix lowers its index, so it is not
             // unrelated.
             expireTombstones();
@@ -166,17 +162,14 @@ class UnrelatedWritesTest {
     }
 
     private void register(String node, String service, int port) {
-        test.register(
-                """
+        test.register("""
                 {"Node": "%1$s", "Address": "10.0.0.1", "Service": {"Service": "%2$s", "Port": %3$d},
                  "Check": {"CheckID": "%2$s", "ServiceID": "%2$s", "Status": "passing", "Output": "%3$d"}}
-                """
-                        .formatted(node, service, port));
+                """.formatted(node, service, port));
     }
 
     private void expireTombstones() {
-        new LogProposer(test.consensus, (Fsm) test.consensus.applier(), Clock.SYSTEM)
-                .propose(new KvOp.Reap(0));
+        new LogProposer(test.consensus, (Fsm) test.consensus.applier(), Clock.SYSTEM).propose(new KvOp.Reap(0));
     }
 
     private Map<String, Object> linkingAppPolicy() {
@@ -193,7 +186,8 @@ class UnrelatedWritesTest {
 
     private Map<ServerRequest, Long> indexes(List<ServerRequest> queries) {
         Map<ServerRequest, Long> indexes = new LinkedHashMap<>();
-        queries.forEach(query -> indexes.put(query, TestServer.get(test.callAsync(query)).index()));
+        queries.forEach(query ->
+                indexes.put(query, TestServer.get(test.callAsync(query)).index()));
         return indexes;
     }
 
@@ -206,11 +200,9 @@ class UnrelatedWritesTest {
     }
 
     private static void asRoot(Runnable writes) {
-        TokenContext.as(
-                "root",
-                () -> {
-                    writes.run();
-                    return true;
-                });
+        TokenContext.as("root", () -> {
+            writes.run();
+            return true;
+        });
     }
 }

@@ -19,24 +19,21 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
 
 class WakeUpTest {
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     private void service(String node, String name, int port) {
-        test.register(
-                """
+        test.register("""
                 {"Node":"%s","Address":"10.0.0.1","SkipNodeUpdate":true,
                  "Service":{"Service":"%s","Port":%d}}\
-                """
-                        .formatted(node, name, port));
+                """.formatted(node, name, port));
     }
 
     private void check(String node, String service, String output) {
-        test.register(
-                """
+        test.register("""
                 {"Node":"%s","SkipNodeUpdate":true,
                  "Checks":[{"CheckID":"c","ServiceID":"%s","Status":"passing","Output":"%s"}]}\
-                """
-                        .formatted(node, service, output));
+                """.formatted(node, service, output));
     }
 
     @Test
@@ -98,7 +95,9 @@ class WakeUpTest {
         service("n1", "web", 1);
         var blocked = test.startBlockingQuery("GET /v1/health/service/", "web", 1);
         test.close();
-        assertThat(blocked.handle((reply, error) -> error).orTimeout(5, TimeUnit.SECONDS).join())
+        assertThat(blocked.handle((reply, error) -> error)
+                        .orTimeout(5, TimeUnit.SECONDS)
+                        .join())
                 .isInstanceOf(ApiException.class);
     }
 
@@ -126,8 +125,8 @@ class WakeUpTest {
     }
 
     /**
-     * Runs many blocking queries while another thread commits writes as fast as it can. A lost
-     * wakeup would leave a query blocked for five minutes, which fails the test.
+     * Runs many blocking queries while another thread commits writes as fast as it can. A lost wakeup would leave a
+     * query blocked for five minutes, which fails the test.
      */
     @Test
     @Tag("verify")
@@ -143,15 +142,9 @@ class WakeUpTest {
             for (int i = 0; i < watcherCount; i++) {
                 boolean kv = i % 2 == 0;
                 Duration maxWait = Duration.ofMinutes(5);
-                ServerRequest request =
-                        kv
-                                ? TestServer.query(
-                                        "GET /v1/kv/", "k" + i % 4, before + 1, maxWait, "recurse")
-                                : TestServer.query(
-                                        "GET /v1/health/service/",
-                                        "s" + i % 4,
-                                        before + 1,
-                                        maxWait);
+                ServerRequest request = kv
+                        ? TestServer.query("GET /v1/kv/", "k" + i % 4, before + 1, maxWait, "recurse")
+                        : TestServer.query("GET /v1/health/service/", "s" + i % 4, before + 1, maxWait);
                 // Each watcher runs until it sees one of the eight final writes below. Those
                 // writes change each watched key prefix and service once.
                 var watcher = new Watcher(request, before + writes / 5 + 1);
@@ -179,25 +172,22 @@ class WakeUpTest {
     }
 
     /**
-     * Starts a blocking query at the same time as the only write that can wake it. No later write
-     * follows, so a lost wakeup cannot go unnoticed.
+     * Starts a blocking query at the same time as the only write that can wake it. No later write follows, so a lost
+     * wakeup cannot go unnoticed.
      */
     @Test
     @Tag("verify")
     void losesNoWakeupWhenWriteRacesWithRegistration() throws Exception {
         int rounds = Integer.getInteger("registry.property.commands", 4_000);
         var start = new AtomicInteger();
-        Thread writer =
-                Thread.ofPlatform()
-                        .daemon()
-                        .start(() -> {
-                            for (int round = 1; round <= rounds; round++) {
-                                while (start.get() < round) {
-                                    Thread.onSpinWait();
-                                }
-                                test.put("race", "" + round);
-                            }
-                        });
+        Thread writer = Thread.ofPlatform().daemon().start(() -> {
+            for (int round = 1; round <= rounds; round++) {
+                while (start.get() < round) {
+                    Thread.onSpinWait();
+                }
+                test.put("race", "" + round);
+            }
+        });
         test.put("race", "0");
         var random = new SplittableRandom(1);
         for (int round = 1; round <= rounds; round++) {
@@ -206,9 +196,7 @@ class WakeUpTest {
             for (int i = random.nextInt(200); i > 0; i--) {
                 Thread.onSpinWait();
             }
-            ApiResponse reply =
-                    test.server.call(
-                            TestServer.query("GET /v1/kv/", "race", index, Duration.ofMinutes(1)));
+            ApiResponse reply = test.server.call(TestServer.query("GET /v1/kv/", "race", index, Duration.ofMinutes(1)));
             assertThat(reply.index()).as("round %d", round).isEqualTo(index + 1);
         }
         writer.join();

@@ -78,22 +78,17 @@ final class GuidesTest extends ControllerFixture {
     void rateLimitRejectsOnlyTheClientThatExceedsIt() throws Exception {
         try (var shop = new BackendServer("shop")) {
             registry.put("web", "s", "127.0.0.1", shop.port());
-            int port =
-                    port(
-                            follow(Recipe.of("haproxy-access.md", "Limit request rates").getFirst())
-                                    .frontends()
-                                    .getFirst()
-                                    .bind());
+            int port = port(
+                    follow(Recipe.of("haproxy-access.md", "Limit request rates").getFirst())
+                            .frontends()
+                            .getFirst()
+                            .bind());
             await().pollInSameThread()
                     .pollInterval(Duration.ofMillis(1))
                     .until(() -> httpGet(port, "x", "/").startsWith("HTTP/1.1 429"));
             assertThat(shop.requests()).isGreaterThanOrEqualTo(100);
             try (var other =
-                    new Socket(
-                            InetAddress.getLoopbackAddress(),
-                            port,
-                            InetAddress.ofLiteral("127.0.0.2"),
-                            0)) {
+                    new Socket(InetAddress.getLoopbackAddress(), port, InetAddress.ofLiteral("127.0.0.2"), 0)) {
                 assertThat(request(other, "/", "")).endsWith("shop");
             }
         }
@@ -105,11 +100,10 @@ final class GuidesTest extends ControllerFixture {
             registry.put("users", "u", "127.0.0.1", users.port());
             registry.tag("users", "api");
             int port =
-                    port(
-                            follow(Recipe.of("haproxy-from-traefik.md", "Example").getFirst())
-                                    .frontends()
-                                    .getFirst()
-                                    .bind());
+                    port(follow(Recipe.of("haproxy-from-traefik.md", "Example").getFirst())
+                            .frontends()
+                            .getFirst()
+                            .bind());
             await().until(() -> httpGet(port, "x", "/api/users/7?a=b").endsWith("users"));
             assertThat(users.lastRequest()).startsWith("GET /7?a=b ");
             assertThat(httpGet(port, "x", "/api/users2")).startsWith("HTTP/1.1 404");
@@ -119,16 +113,13 @@ final class GuidesTest extends ControllerFixture {
     @Test
     void basicAuthenticationAdmitsOnlyTheCorrectPassword() throws Exception {
         // The output of "openssl passwd -6 -salt salt secret".
-        String hash =
-                "$6$salt$egUxKNxDs8kPfh8iPMNcosMhb2eWah6d3R44JDm5Rj/j/XWR5E33QPd0YmHXoDHOIDR6kL5D3JcQcz0O8FHE00";
+        String hash = "$6$salt$egUxKNxDs8kPfh8iPMNcosMhb2eWah6d3R44JDm5Rj/j/XWR5E33QPd0YmHXoDHOIDR6kL5D3JcQcz0O8FHE00";
         Recipe recipe = Recipe.of("haproxy-access.md", Recipe.BASIC_AUTH).getFirst();
         writeCertificate();
         try (var admin = new BackendServer("admin")) {
             registry.put("web", "a", "127.0.0.1", admin.port());
             String template = recipe.template().replace("HASH", hash);
-            String url =
-                    "https://127.0.0.1:"
-                            + serve(new Recipe(recipe.title(), recipe.yaml(), template));
+            String url = "https://127.0.0.1:" + serve(new Recipe(recipe.title(), recipe.yaml(), template));
             await().until(() -> curl("-u", "alice:secret", url).equals("admin 200"));
             assertThat(admin.lastRequest()).doesNotContainIgnoringCase("authorization");
             assertThat(curl("-u", "alice:wrong", url)).endsWith(" 401");
@@ -139,7 +130,8 @@ final class GuidesTest extends ControllerFixture {
 
     @Test
     void rejectsBodyAboveTheSizeLimit() throws Exception {
-        int port = serve(Recipe.of("haproxy-access.md", "Limit the request body size").getFirst());
+        int port = serve(
+                Recipe.of("haproxy-access.md", "Limit the request body size").getFirst());
         assertThat(curl("-H", "Content-Length: 10485761", "http://127.0.0.1:" + port))
                 .endsWith(" 413");
     }
@@ -153,8 +145,7 @@ final class GuidesTest extends ControllerFixture {
         assertThat(httpGet(port, "x", "/")).startsWith("HTTP/1.1 503").endsWith(page);
         assertThat(httpGet(port, "x", "/robots.txt")).startsWith("HTTP/1.1 200").endsWith("robots");
         try (var instance = new BackendServer("instance")) {
-            registry.put(
-                    followed.services().getFirst().service(), "i", "127.0.0.1", instance.port());
+            registry.put(followed.services().getFirst().service(), "i", "127.0.0.1", instance.port());
             assertQuiet();
         }
     }
@@ -162,12 +153,10 @@ final class GuidesTest extends ControllerFixture {
     @Test
     void proxyProtocolCarriesTheClientAddressToTheInstance() throws Exception {
         startInstance("mail", "accept-proxy", "%[src]");
-        String url =
-                "http://127.0.0.1:"
-                        + serve(Recipe.of("haproxy-recipes.md", Recipe.PROXY_PROTOCOL).getFirst());
+        String url = "http://127.0.0.1:"
+                + serve(Recipe.of("haproxy-recipes.md", Recipe.PROXY_PROTOCOL).getFirst());
         await().until(() ->
-                curl("--haproxy-protocol", "--interface", "127.0.0.2", url)
-                        .equals("127.0.0.2 200"));
+                curl("--haproxy-protocol", "--interface", "127.0.0.2", url).equals("127.0.0.2 200"));
         assertThat(curl(url)).as("status without a PROXY header").isEqualTo(" 000");
         assertQuiet();
     }
@@ -176,8 +165,8 @@ final class GuidesTest extends ControllerFixture {
     void grpcServiceUsesHttp2OnBothSides() throws Exception {
         writeCertificate();
         startInstance("orders", "proto h2", "%[req.ver]");
-        String url =
-                "https://127.0.0.1:" + serve(Recipe.of("haproxy-recipes.md", Recipe.GRPC).getFirst());
+        String url = "https://127.0.0.1:"
+                + serve(Recipe.of("haproxy-recipes.md", Recipe.GRPC).getFirst());
         await().untilAsserted(
                         () -> assertThat(curl("-i", url)).startsWith("HTTP/2").endsWith("2.0 200"));
         assertQuiet();
@@ -197,7 +186,8 @@ final class GuidesTest extends ControllerFixture {
                     timeout server 1m
                     bind 127.0.0.1:%d ssl crt %s ca-file %s verify required
                     server stub 127.0.0.1:%d
-                """.formatted(https, pem, ca, registry.uri().getPort()));
+                """.formatted(
+                        https, pem, ca, registry.uri().getPort()));
         spawn(RealHaproxy.binary() + " -f agent.cfg");
         Recipe recipe = Recipe.of("tls.md", Recipe.AGENT_HTTPS).getFirst();
         String yaml = recipe.yaml()
@@ -224,8 +214,9 @@ final class GuidesTest extends ControllerFixture {
             for (String name : List.of("a", "b")) {
                 primary.set(name);
                 // With both instances in use, two consecutive connections would reach different ones.
-                await().ignoreExceptions().untilAsserted(() ->
-                        assertThat(List.of(redisInfo(port), redisInfo(port))).containsOnly(name + " role:master"));
+                await().ignoreExceptions()
+                        .untilAsserted(() -> assertThat(List.of(redisInfo(port), redisInfo(port)))
+                                .containsOnly(name + " role:master"));
             }
         }
     }
@@ -263,12 +254,9 @@ final class GuidesTest extends ControllerFixture {
     }
 
     /** Registers a second HAProxy as an instance, which responds with a log-format expression. */
-    private void startInstance(String service, String bindOptions, String response)
-            throws IOException {
+    private void startInstance(String service, String bindOptions, String response) throws IOException {
         int port = RealHaproxy.freePort();
-        Files.writeString(
-                directory.resolve("instance.cfg"),
-                """
+        Files.writeString(directory.resolve("instance.cfg"), """
                 global
                     maxconn 100
                 frontend instance
@@ -276,8 +264,7 @@ final class GuidesTest extends ControllerFixture {
                     timeout client 1m
                     bind 127.0.0.1:%d %s
                     http-request return content-type text/plain lf-string %s
-                """
-                        .formatted(port, bindOptions, response));
+                """.formatted(port, bindOptions, response));
         spawn(RealHaproxy.binary() + " -f instance.cfg");
         registry.put(service, "i", "127.0.0.1", port);
     }
@@ -304,28 +291,18 @@ final class GuidesTest extends ControllerFixture {
         ServerSocketFactory tls = TestCertificate.context(pem).getServerSocketFactory();
         try (var git = new BackendServer("git", tls, Duration.ZERO);
                 var www =
-                        new BackendServer(
-                                "www",
-                                terminates ? ServerSocketFactory.getDefault() : tls,
-                                Duration.ZERO)) {
+                        new BackendServer("www", terminates ? ServerSocketFactory.getDefault() : tls, Duration.ZERO)) {
             registry.put("git", "g", "127.0.0.1", git.port());
             registry.put("www", "w", "127.0.0.1", www.port());
             ControllerConfig config =
                     follow(Recipe.of("haproxy-tls.md", Recipe.PASSTHROUGH).get(terminates ? 1 : 0));
-            int port =
-                    terminates
-                            ? port(
-                                    List.of(
-                                            config.haproxy()
-                                                    .generated()
-                                                    .template()
-                                                    .text()
-                                                    .replaceFirst("(?s).*bind (\\S+).*", "$1")))
-                            : port(config.services().getFirst().listener().bind());
+            int port = terminates
+                    ? port(List.of(
+                            config.haproxy().generated().template().text().replaceFirst("(?s).*bind (\\S+).*", "$1")))
+                    : port(config.services().getFirst().listener().bind());
             assertThat(get(port, "git.example.org").response()).endsWith("git");
             assertThat(get(port, "www.example.org").response()).endsWith("www");
-            assertThat(www.lastRequest().contains("x-forwarded-proto: https"))
-                    .isEqualTo(terminates);
+            assertThat(www.lastRequest().contains("x-forwarded-proto: https")).isEqualTo(terminates);
             assertQuiet();
         }
     }
@@ -339,18 +316,13 @@ final class GuidesTest extends ControllerFixture {
                 var threads = Executors.newVirtualThreadPerTaskExecutor()) {
             registry.put("web", "s", "127.0.0.1", shop.port());
             Recipe recipe = Recipe.of(guide, Recipe.LETS_ENCRYPT).getFirst();
-            recipe =
-                    new Recipe(
-                            recipe.title(),
-                            recipe.yaml().replace("/etc/haproxy/certs", certificates.toString()),
-                            recipe.template());
+            recipe = new Recipe(
+                    recipe.title(),
+                    recipe.yaml().replace("/etc/haproxy/certs", certificates.toString()),
+                    recipe.template());
             ControllerConfig config = follow(recipe);
             String challengePort =
-                    config.haproxy()
-                            .generated()
-                            .template()
-                            .text()
-                            .replaceFirst("(?s).*:(\\d+).*", "$1");
+                    config.haproxy().generated().template().text().replaceFirst("(?s).*:(\\d+).*", "$1");
             int http = port(config.frontends().getFirst().bind());
             int https = port(config.frontends().getLast().bind());
             assertThat(httpGet(http, SITE, "/a")).contains("location: https://" + SITE + "/a");
@@ -365,32 +337,27 @@ final class GuidesTest extends ControllerFixture {
             String options =
                     " -n --agree-tos --register-unsafely-without-email --no-verify-ssl --server %s --config-dir %2$s --work-dir %2$s --logs-dir %2$s"
                             .formatted(startPebble(http), directory.resolve("certbot"));
-            run(
-                    Recipe.command(guide, "certbot certonly")
-                                    .strip()
-                                    .replace("8402", challengePort)
-                                    .replace("/usr/local/bin/install-certificate", hook.toString())
-                            + options);
+            run(Recipe.command(guide, "certbot certonly")
+                            .strip()
+                            .replace("8402", challengePort)
+                            .replace("/usr/local/bin/install-certificate", hook.toString())
+                    + options);
             controller.updateConfig(config.with(config.services(), List.of()));
-            BigInteger first =
-                    await().ignoreExceptions()
-                            .until(
-                                    () -> get(https, SITE),
-                                    reply -> reply.response().endsWith("shop"))
-                            .serial();
+            BigInteger first = await().ignoreExceptions()
+                    .until(() -> get(https, SITE), reply -> reply.response().endsWith("shop"))
+                    .serial();
             assertThat(shop.lastRequest()).contains("x-forwarded-proto: https");
 
             var stopped = new AtomicBoolean();
-            Future<?> traffic =
-                    threads.submit(() -> {
-                        await().forever()
-                                .pollInSameThread()
-                                .pollInterval(Duration.ofMillis(20))
-                                .until(() -> {
-                                    assertThat(get(https, SITE).response()).endsWith("shop");
-                                    return stopped.get();
-                                });
-                    });
+            Future<?> traffic = threads.submit(() -> {
+                await().forever()
+                        .pollInSameThread()
+                        .pollInterval(Duration.ofMillis(20))
+                        .until(() -> {
+                            assertThat(get(https, SITE).response()).endsWith("shop");
+                            return stopped.get();
+                        });
+            });
             try {
                 run("certbot renew --force-renewal --no-random-sleep-on-renew" + options);
                 controller.updateConfig(config.with(config.services(), List.of()));
@@ -405,11 +372,10 @@ final class GuidesTest extends ControllerFixture {
             Path expiring = Files.createDirectory(directory.resolve("expiring")).resolve("old.pem");
             TestCertificate.write(expiring, expiring.resolveSibling("ca.pem"), 1);
             Files.move(expiring, certificates.resolve("old.pem"));
-            await().pollInterval(Duration.ofSeconds(2))
-                    .until(() -> {
-                        controller.updateConfig(config.with(config.services(), List.of()));
-                        return !controller.report().path("expiringCertificates").isEmpty();
-                    });
+            await().pollInterval(Duration.ofSeconds(2)).until(() -> {
+                controller.updateConfig(config.with(config.services(), List.of()));
+                return !controller.report().path("expiringCertificates").isEmpty();
+            });
             Monitoring.Result result = monitoring.observe();
             assertThat(result.summary().problems())
                     .map(HealthSummary.Problem::kind)
@@ -422,8 +388,7 @@ final class GuidesTest extends ControllerFixture {
     @Test
     void certbotAsAServiceWouldBeReported() throws Exception {
         registry.put("certbot", "certbot", "127.0.0.1", RealHaproxy.freePort());
-        String yaml =
-                """
+        String yaml = """
                 frontends:
                   http: {bind: ":80"}
                 services:
@@ -470,16 +435,12 @@ final class GuidesTest extends ControllerFixture {
         // The test reserves each port with a UDP socket on 127.0.0.1, so use another address.
         String nameServer = "127.0.0.2:" + dns;
         TestCertificate.write(directory.resolve("pebble.pem"), directory.resolve("ca.pem"));
-        Files.writeString(
-                directory.resolve("pebble.json"),
-                """
+        Files.writeString(directory.resolve("pebble.json"), """
                 {"pebble": {"listenAddress": "127.0.0.1:%d", "httpPort": %d, "certificate": "pebble.pem", "privateKey": "pebble.pem"}}
-                """
-                        .formatted(acme, httpPort));
+                """.formatted(acme, httpPort));
         int management = RealHaproxy.freePort();
-        spawn(
-                "pebble-challtestsrv -defaultIPv6= -http01= -https01= -tlsalpn01= -dns01 %s -management 127.0.0.1:%d"
-                        .formatted(nameServer, management));
+        spawn("pebble-challtestsrv -defaultIPv6= -http01= -https01= -tlsalpn01= -dns01 %s -management 127.0.0.1:%d"
+                .formatted(nameServer, management));
         spawn(
                 "env PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 PEBBLE_AUTHZREUSE=0 pebble -config pebble.json -dnsserver "
                         + nameServer);
@@ -488,12 +449,11 @@ final class GuidesTest extends ControllerFixture {
     }
 
     private Process spawn(String command) throws IOException {
-        var builder =
-                new ProcessBuilder(command.split(" "))
-                        .directory(directory.toFile())
-                        .redirectErrorStream(true)
-                        .redirectOutput(
-                                Redirect.appendTo(directory.resolve("programs.log").toFile()));
+        var builder = new ProcessBuilder(command.split(" "))
+                .directory(directory.toFile())
+                .redirectErrorStream(true)
+                .redirectOutput(
+                        Redirect.appendTo(directory.resolve("programs.log").toFile()));
         builder.environment().put("no_proxy", "*");
         programs.add(builder.start());
         return programs.getLast();
@@ -501,7 +461,9 @@ final class GuidesTest extends ControllerFixture {
 
     private void run(String command) throws Exception {
         int exitCode = spawn(command).waitFor();
-        assertThat(exitCode).as(Files.readString(directory.resolve("programs.log"))).isZero();
+        assertThat(exitCode)
+                .as(Files.readString(directory.resolve("programs.log")))
+                .isZero();
     }
 
     private record Reply(String response, BigInteger serial) {}
@@ -510,18 +472,13 @@ final class GuidesTest extends ControllerFixture {
     private static Reply get(int port, String name) throws Exception {
         SSLContext context = SSLContext.getInstance("TLS");
         context.init(null, new TrustManager[] {new TrustAll()}, null);
-        try (var socket =
-                (SSLSocket)
-                        context.getSocketFactory()
-                                .createSocket(InetAddress.getLoopbackAddress(), port)) {
+        try (var socket = (SSLSocket) context.getSocketFactory().createSocket(InetAddress.getLoopbackAddress(), port)) {
             socket.setSoTimeout(WAIT_MILLIS);
             SSLParameters parameters = socket.getSSLParameters();
             parameters.setServerNames(List.of(new SNIHostName(name)));
             socket.setSSLParameters(parameters);
             socket.getOutputStream()
-                    .write(
-                            ("GET / HTTP/1.1\r\nHost: " + name + "\r\n\r\n")
-                                    .getBytes(StandardCharsets.US_ASCII));
+                    .write(("GET / HTTP/1.1\r\nHost: " + name + "\r\n\r\n").getBytes(StandardCharsets.US_ASCII));
             var certificate = (X509Certificate) socket.getSession().getPeerCertificates()[0];
             return new Reply(readResponse(socket), certificate.getSerialNumber());
         }

@@ -34,8 +34,8 @@ import registry.server.session.SessionOp;
 import registry.testsupport.Prerequisites;
 
 /**
- * An operator's view of a running controller. Its report and the instances of the stub registry
- * pass through the real health summary and notifications, in virtual time.
+ * An operator's view of a running controller. Its report and the instances of the stub registry pass through the real
+ * health summary and notifications, in virtual time.
  */
 final class Monitoring {
     /** The duration of an observation, which is longer than the delay of any notification. */
@@ -60,23 +60,17 @@ final class Monitoring {
         this.controller = controller;
         this.registry = registry;
         clock.setNow(Instant.now());
+        leader.propose(new CatalogOp.Register(Json.of(
+                CatalogRegistration.class,
+                json -> json.put("Node", NODE)
+                        .put("Address", "127.0.0.1")
+                        .putArray("Checks")
+                        .addObject()
+                        .put("Node", NODE)
+                        .put("CheckID", HealthCheck.SERF_HEALTH)
+                        .put("Status", HealthCheck.PASSING))));
         leader.propose(
-                new CatalogOp.Register(
-                        Json.of(
-                                CatalogRegistration.class,
-                                json ->
-                                        json.put("Node", NODE)
-                                                .put("Address", "127.0.0.1")
-                                                .putArray("Checks")
-                                                .addObject()
-                                                .put("Node", NODE)
-                                                .put("CheckID", HealthCheck.SERF_HEALTH)
-                                                .put("Status", HealthCheck.PASSING))));
-        leader.propose(
-                new SessionOp.Create(
-                        new Session(
-                                SESSION, "", NODE, 0, Session.RELEASE, "", List.of(), null, 0, 0),
-                        0));
+                new SessionOp.Create(new Session(SESSION, "", NODE, 0, Session.RELEASE, "", List.of(), null, 0, 0), 0));
     }
 
     /** Asserts that nothing is reported, even after the requests that a public site receives. */
@@ -94,9 +88,7 @@ final class Monitoring {
         HaproxyReport report = awaitCurrentReport();
         for (ServiceEntry entry : registry.entries()) {
             leader.propose(
-                    new CatalogOp.Register(
-                            CatalogRegistration.on(
-                                    entry.node(), entry.service(), List.of(), true)));
+                    new CatalogOp.Register(CatalogRegistration.on(entry.node(), entry.service(), List.of(), true)));
         }
         notifications.clear();
         Instant end = clock.now().plus(OBSERVATION_PERIOD);
@@ -122,11 +114,10 @@ final class Monitoring {
         registry.wakeQueries();
         return await().until(
                         this::report,
-                        report ->
-                                report.inSync()
-                                        && report.services().stream()
-                                                .map(HaproxyReport.Backend::lastResponseAt)
-                                                .allMatch(at -> at != null && at.isAfter(start)));
+                        report -> report.inSync()
+                                && report.services().stream()
+                                        .map(HaproxyReport.Backend::lastResponseAt)
+                                        .allMatch(at -> at != null && at.isAfter(start)));
     }
 
     /** Writes the report once a minute, as the controller does. */
@@ -134,8 +125,7 @@ final class Monitoring {
         if (clock.now().isBefore(end)) {
             byte[] value = Json.write(report.publishedBy(NODE, clock.now()));
             String key = HaproxyReport.KV_PREFIX + NODE + "/data";
-            leader.propose(
-                    new KvOp.Write(new KvWrite(KvWrite.Verb.LOCK, key, value, 0, 0, SESSION)));
+            leader.propose(new KvOp.Write(new KvWrite(KvWrite.Verb.LOCK, key, value, 0, 0, SESSION)));
             clock.after(Duration.ofMinutes(1), () -> publish(report, end));
         }
     }
@@ -145,8 +135,7 @@ final class Monitoring {
         List<String> locations = new ArrayList<>(List.of("*/"));
         for (HaproxyReport.Backend backend : report().services()) {
             for (HaproxyReport.Route route : backend.routes()) {
-                route.hosts()
-                        .forEach(host -> route.paths().forEach(path -> locations.add(host + path)));
+                route.hosts().forEach(host -> route.paths().forEach(path -> locations.add(host + path)));
             }
         }
         var random = new Random(Long.getLong("registry.seed", 1));
@@ -164,11 +153,9 @@ final class Monitoring {
                 String location =
                         locations.get(random.nextInt(locations.size())).replace("*", "any");
                 String token = "%043x".formatted(random.nextLong());
-                String rest =
-                        i % 2 == 0
-                                ? location.replaceFirst("/.*", "/.well-known/acme-challenge/")
-                                        + token
-                                : location.replaceFirst("/$", "") + "/" + token + ".php";
+                String rest = i % 2 == 0
+                        ? location.replaceFirst("/.*", "/.well-known/acme-challenge/") + token
+                        : location.replaceFirst("/$", "") + "/" + token + ".php";
                 curl.command().add(scheme + rest);
             }
             try (var output = curl.start().getInputStream()) {

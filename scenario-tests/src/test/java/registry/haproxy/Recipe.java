@@ -29,8 +29,7 @@ record Recipe(String title, String yaml, String template) {
     private static final Path GUIDES = Path.of("../docs/guides");
     private static final PathMatcher PAGES =
             GUIDES.getFileSystem().getPathMatcher("glob:**/guides/{haproxy-*,containers,deployments,tls}.md");
-    private static final Pattern BLOCK =
-            Pattern.compile("(?ms)^```(\\w+)[^\\n]*\\n(.*?)^```|^## ([^\\n]+)");
+    private static final Pattern BLOCK = Pattern.compile("(?ms)^```(\\w+)[^\\n]*\\n(.*?)^```|^## ([^\\n]+)");
     private static final Pattern BIND_PORT = Pattern.compile("([\\d.]*|\\[::1]):(\\d+)\\b");
 
     static final String LETS_ENCRYPT = "Serve HTTPS with Let's Encrypt";
@@ -110,9 +109,9 @@ record Recipe(String title, String yaml, String template) {
     }
 
     /**
-     * Writes the recipe's files to a directory and returns its configuration. Only the parts that
-     * depend on the host are changed: addresses and ports, paths, the user and group, logging, and
-     * the host name that certificates are verified against.
+     * Writes the recipe's files to a directory and returns its configuration. Only the parts that depend on the host
+     * are changed: addresses and ports, paths, the user and group, logging, and the host name that certificates are
+     * verified against.
      */
     ControllerConfig install(Path directory, URI agent) throws IOException {
         Map<String, Integer> ports = new HashMap<>();
@@ -128,23 +127,23 @@ record Recipe(String title, String yaml, String template) {
         if (haproxy.path("global").isNull()) {
             haproxy.remove("global");
         }
-        Path files = Files.createDirectories(directory.resolve("haproxy/conf.d")).getParent();
+        Path files =
+                Files.createDirectories(directory.resolve("haproxy/conf.d")).getParent();
         Files.writeString(files.resolve("haproxy.tmpl"), localize(template, directory, ports));
         Files.writeString(files.resolve("haproxy.cfg"), "global\n    maxconn 100\n");
         return ConfigReader.parse(directory.resolve("input.yaml"), mapper.writeValueAsString(root));
     }
 
     private static String localize(String text, Path directory, Map<String, Integer> ports) {
-        String local =
-                text.replaceAll("(?m)^\\s*(- )?(log .*|user haproxy|group haproxy)\\n", "")
-                        .replace("/var/lib/registry-haproxy", directory + "/data")
-                        .replace("/etc/haproxy/certs", directory + "/certs/shop.pem")
-                        .replace("/etc/haproxy/ca.pem", directory + "/certs/ca.pem")
-                        .replace("/etc/haproxy/pages", directory.toString())
-                        .replace("shop.internal", "localhost")
-                        // Remove the separate health check port, because the test backends serve
-                        // health checks on their service port.
-                        .replace("port 8008 ", "");
+        String local = text.replaceAll("(?m)^\\s*(- )?(log .*|user haproxy|group haproxy)\\n", "")
+                .replace("/var/lib/registry-haproxy", directory + "/data")
+                .replace("/etc/haproxy/certs", directory + "/certs/shop.pem")
+                .replace("/etc/haproxy/ca.pem", directory + "/certs/ca.pem")
+                .replace("/etc/haproxy/pages", directory.toString())
+                .replace("shop.internal", "localhost")
+                // Remove the separate health check port, because the test backends serve
+                // health checks on their service port.
+                .replace("port 8008 ", "");
         return Pattern.compile("\\b(bind|server local)\\b.*")
                 .matcher(local)
                 .replaceAll(line -> Matcher.quoteReplacement(withFreePorts(line.group(), ports)));
@@ -153,8 +152,6 @@ record Recipe(String title, String yaml, String template) {
     private static String withFreePorts(String line, Map<String, Integer> ports) {
         return BIND_PORT
                 .matcher(line)
-                .replaceAll(bind ->
-                        "127.0.0.1:"
-                                + ports.computeIfAbsent(bind.group(), _ -> RealHaproxy.freePort()));
+                .replaceAll(bind -> "127.0.0.1:" + ports.computeIfAbsent(bind.group(), _ -> RealHaproxy.freePort()));
     }
 }

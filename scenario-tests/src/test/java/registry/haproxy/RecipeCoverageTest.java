@@ -52,13 +52,16 @@ final class RecipeCoverageTest {
     private static List<String> untestedBlocks(Path docs) throws IOException {
         List<String> untested = new ArrayList<>();
         try (var files = Files.walk(docs)) {
-            for (Path page : files.filter(file -> file.toString().endsWith(".md")).sorted().toList()) {
+            for (Path page : files.filter(file -> file.toString().endsWith(".md"))
+                    .sorted()
+                    .toList()) {
                 String text = Files.readString(page);
                 List<Recipe> recipes = Recipe.on(page);
                 for (MatchResult block : BLOCK.matcher(text).results().toList()) {
                     long line = text.substring(0, block.start()).lines().count() + 1;
                     String title = page.getFileName() + ":" + line + ":";
-                    if (isConfiguration(block) && recipes.stream().noneMatch(each -> each.title().startsWith(title))) {
+                    if (isConfiguration(block)
+                            && recipes.stream().noneMatch(each -> each.title().startsWith(title))) {
                         untested.add(docs.relativize(page) + ":" + line);
                     }
                 }
@@ -71,6 +74,8 @@ final class RecipeCoverageTest {
     private static boolean isConfiguration(MatchResult block) {
         return !block.group(2).equals("sh")
                 && !block.group(3).contains("image:")
-                && Pattern.compile("(?m)^" + block.group(1) + TOP_LEVEL_KEY).matcher(block.group(3)).find();
+                && Pattern.compile("(?m)^" + block.group(1) + TOP_LEVEL_KEY)
+                        .matcher(block.group(3))
+                        .find();
     }
 }

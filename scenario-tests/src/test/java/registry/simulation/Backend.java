@@ -59,9 +59,7 @@ final class Backend {
         this.requestsPerSecond = Math.pow(60 * 500, random.nextDouble()) / 60;
     }
 
-    /**
-     * Updates the servers from the catalog, as registry-haproxy does with {@code on_empty: keep}.
-     */
+    /** Updates the servers from the catalog, as registry-haproxy does with {@code on_empty: keep}. */
     void reconcile(List<Host> hosts) {
         Map<App, Boolean> next = new LinkedHashMap<>();
         List<App> failing = new ArrayList<>();
@@ -70,8 +68,7 @@ final class Backend {
                 if (!entry.app().service.equals(service) || !entry.tag().equals(tag)) {
                     continue;
                 }
-                if (host.isDrainedInCatalog(entry)
-                        || (entry.isPassing() && host.isPassingInCatalog())) {
+                if (host.isDrainedInCatalog(entry) || (entry.isPassing() && host.isPassingInCatalog())) {
                     next.put(entry.app(), host.isDrainedInCatalog(entry));
                 } else if (Boolean.FALSE.equals(servers.get(entry.app()))) {
                     failing.add(entry.app());
@@ -87,11 +84,11 @@ final class Backend {
 
     /** Sends the requests of one second, and reports their outcome to the oracle. */
     void serve(int now, boolean isMonitored, Oracle oracle) {
-        List<App> available =
-                servers.keySet().stream()
-                        .filter(app -> !servers.get(app) && app.isReachable())
-                        .toList();
-        double errorRate = available.stream().mapToDouble(App::failureRate).average().orElse(1);
+        List<App> available = servers.keySet().stream()
+                .filter(app -> !servers.get(app) && app.isReachable())
+                .toList();
+        double errorRate =
+                available.stream().mapToDouble(App::failureRate).average().orElse(1);
         dueRequests += requestsPerSecond * 2 * random.nextDouble();
         int requests = (int) dueRequests;
         dueRequests -= requests;
@@ -112,11 +109,7 @@ final class Backend {
         recentFailures[now % 20] = isMonitored ? failures : 0;
         // The failures of an empty backend say nothing about the servers that it gets later.
         boolean isObserved = isMonitored && !available.isEmpty();
-        extend(
-                consecutiveFailures,
-                isObserved && errorRate > 0 && failures == requests,
-                now,
-                failures);
+        extend(consecutiveFailures, isObserved && errorRate > 0 && failures == requests, now, failures);
         extend(failuresOfFault, isObserved && errorRate > 0.049, now, failures);
         lastFailure = failures > 0 ? now : lastFailure;
         successesSinceFailure = failures > 0 ? 0 : successesSinceFailure + requests;
@@ -127,8 +120,7 @@ final class Backend {
         }
         hadNoServer = available.isEmpty();
         boolean hasOnlyDeadServers = available.isEmpty() && servers.containsValue(false);
-        if (isMonitored
-                && (hasNoServer || hasOnlyDeadServers || (errorRate > 0 && keepsFailing()))) {
+        if (isMonitored && (hasNoServer || hasOnlyDeadServers || (errorRate > 0 && keepsFailing()))) {
             names().forEach(oracle::outage);
         } else if (hasNoServer
                 || hasOnlyDeadServers
@@ -140,8 +132,7 @@ final class Backend {
             // No client has noticed yet, but the outage of the whole service may include it.
             oracle.possibleOutage(key);
         }
-        boolean hasFailedRecently =
-                now - lastFailure < (successesSinceFailure < 400 ? MAX_FAILURE_AGE_SECONDS : 20);
+        boolean hasFailedRecently = now - lastFailure < (successesSinceFailure < 400 ? MAX_FAILURE_AGE_SECONDS : 20);
         // A rate of 5% can be distinguished from isolated errors only after several failures.
         if (total(failuresOfFault) >= 10) {
             oracle.risk(service, this);
@@ -158,8 +149,7 @@ final class Backend {
         if (count > 0) {
             series.add(new Failures(now, count));
         }
-        while (!series.isEmpty()
-                && (!continues || now - series.getFirst().second() >= MAX_FAILURE_AGE_SECONDS)) {
+        while (!series.isEmpty() && (!continues || now - series.getFirst().second() >= MAX_FAILURE_AGE_SECONDS)) {
             series.removeFirst();
         }
     }
@@ -199,8 +189,8 @@ final class Backend {
     }
 
     /**
-     * Returns the rows of {@code show stat}. The entries with a tag use TCP mode, and one row
-     * stands for all of their servers.
+     * Returns the rows of {@code show stat}. The entries with a tag use TCP mode, and one row stands for all of their
+     * servers.
      */
     String counters() {
         long total = successCounter + failureCounter;
@@ -226,12 +216,8 @@ final class Backend {
         return new SimulatedController.Backend(
                 key,
                 servers.keySet().stream()
-                        .map(app ->
-                                new SimulatedController.Server(
-                                        app.host.name + "/" + app.id,
-                                        app.port,
-                                        app.isReachable(),
-                                        servers.get(app)))
+                        .map(app -> new SimulatedController.Server(
+                                app.host.name + "/" + app.id, app.port, app.isReachable(), servers.get(app)))
                         .toList(),
                 isStale);
     }

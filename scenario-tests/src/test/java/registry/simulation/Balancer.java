@@ -28,16 +28,15 @@ final class Balancer {
     Balancer(Host host, Site site, Random random) {
         this.host = host;
         this.site = site;
-        this.backends =
-                List.of(
-                        new Backend("web", "web", "", random),
-                        new Backend("shop", "shop", "", random),
-                        new Backend("primary", "db", "primary", random),
-                        new Backend("replica", "db", "replica", random),
-                        new Backend("staging:cart", "cart", "staging", random),
-                        new Backend("production:cart", "cart", "production", random),
-                        new Backend("orders", "orders", "primary", random),
-                        new Backend("public:preview", "preview", "", random));
+        this.backends = List.of(
+                new Backend("web", "web", "", random),
+                new Backend("shop", "shop", "", random),
+                new Backend("primary", "db", "primary", random),
+                new Backend("replica", "db", "replica", random),
+                new Backend("staging:cart", "cart", "staging", random),
+                new Backend("production:cart", "cart", "production", random),
+                new Backend("orders", "orders", "primary", random),
+                new Backend("public:preview", "preview", "", random));
         backend("orders").poolSize = random.nextInt(1, 4);
         backend("orders").requestsPerSecond = 2;
         backends.getLast().requestsPerSecond = 0;
@@ -52,7 +51,10 @@ final class Balancer {
     }
 
     Backend backend(String key) {
-        return backends.stream().filter(each -> each.key.equals(key)).findFirst().orElseThrow();
+        return backends.stream()
+                .filter(each -> each.key.equals(key))
+                .findFirst()
+                .orElseThrow();
     }
 
     void tick() {
@@ -69,13 +71,10 @@ final class Balancer {
         }
         if (isMonitored()) {
             controller = controller == null ? new SimulatedController() : controller;
-            report =
-                    controller.report(
-                            configured.stream().map(Backend::state).toList(),
-                            configured.stream()
-                                    .map(Backend::counters)
-                                    .collect(Collectors.joining("\n")),
-                            site.clock);
+            report = controller.report(
+                    configured.stream().map(Backend::state).toList(),
+                    configured.stream().map(Backend::counters).collect(Collectors.joining("\n")),
+                    site.clock);
         } else {
             controller = null;
         }
@@ -88,20 +87,8 @@ final class Balancer {
         if (isMonitored()) {
             if (session == null) {
                 session = new UUID(host.name.hashCode(), site.now()).toString();
-                site.leader.propose(
-                        new SessionOp.Create(
-                                new Session(
-                                        session,
-                                        "",
-                                        host.name,
-                                        0,
-                                        Session.RELEASE,
-                                        "",
-                                        List.of(),
-                                        null,
-                                        0,
-                                        0),
-                                0));
+                site.leader.propose(new SessionOp.Create(
+                        new Session(session, "", host.name, 0, Session.RELEASE, "", List.of(), null, 0, 0), 0));
                 published = null;
             }
             if (!report.equals(published) || site.now() - publishedAt >= 60) {
@@ -119,13 +106,6 @@ final class Balancer {
         HaproxyReport stamped = report.publishedBy(host.name, site.clock.now());
         byte[] value = Json.write(isStopped ? stamped.asFinal(true) : stamped);
         site.leader.propose(
-                new KvOp.Write(
-                        new KvWrite(
-                                verb,
-                                "registry-haproxy/" + host.name + "/data",
-                                value,
-                                0,
-                                0,
-                                session)));
+                new KvOp.Write(new KvWrite(verb, "registry-haproxy/" + host.name + "/data", value, 0, 0, session)));
     }
 }

@@ -89,14 +89,12 @@ final class Host {
             }
         }
         for (App app : apps) {
-            Entry old =
-                    catalog.put(app, new Entry(app, app.tag, app.isRunning, app.isInMaintenance));
+            Entry old = catalog.put(app, new Entry(app, app.tag, app.isRunning, app.isInMaintenance));
             if (old == null || old.isPassing() != app.isRunning) {
                 register(app, "service:" + app.id, app.isRunning);
             }
             if ((old != null && old.isInMaintenance()) != app.isInMaintenance) {
-                setMaintenance(
-                        app, HealthCheck.SERVICE_MAINTENANCE_PREFIX + app.id, app.isInMaintenance);
+                setMaintenance(app, HealthCheck.SERVICE_MAINTENANCE_PREFIX + app.id, app.isInMaintenance);
             }
         }
     }
@@ -124,13 +122,10 @@ final class Host {
                 .put("Since", clock.now().toString())
                 .put("Notes", "SECRET")
                 .put("Output", "Get \"http://host/SECRET\": connect: connection refused");
-        leader.propose(
-                new CatalogOp.Register(
-                        Json.mapper().convertValue(json, CatalogRegistration.class)));
+        leader.propose(new CatalogOp.Register(Json.mapper().convertValue(json, CatalogRegistration.class)));
     }
 
     private void deregister(String serviceId, String checkId) {
-        leader.propose(
-                new CatalogOp.Deregister(new CatalogDeregistration("", name, serviceId, checkId)));
+        leader.propose(new CatalogOp.Deregister(new CatalogDeregistration("", name, serviceId, checkId)));
     }
 }

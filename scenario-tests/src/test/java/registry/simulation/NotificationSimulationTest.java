@@ -19,10 +19,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import registry.agent.watch.SimulatedWatch;
 import registry.simulation.Operations.RareFault;
 
-/**
- * Runs random {@link Operations} on a {@link Site}, while the {@link Oracle} checks the
- * notifications.
- */
+/** Runs random {@link Operations} on a {@link Site}, while the {@link Oracle} checks the notifications. */
 class NotificationSimulationTest {
     private static final Duration HALF_HOUR = Duration.ofMinutes(30);
     private static final long SEED = Long.getLong("registry.seed", 1);
@@ -56,12 +53,11 @@ class NotificationSimulationTest {
 
             int messages = runUntilIdle(site, operations, Duration.ofMinutes(1));
 
-            int maxMessages =
-                    switch (fault) {
-                        case IDLE_SERVICE, OVERLAPPING_OUTAGES -> 4;
-                        case DATABASE_RESTART -> 3;
-                        default -> 2;
-                    };
+            int maxMessages = switch (fault) {
+                case IDLE_SERVICE, OVERLAPPING_OUTAGES -> 4;
+                case DATABASE_RESTART -> 3;
+                default -> 2;
+            };
             assertThat(messages).as("seed %d: %s", seed, site.oracle.log).isBetween(2, maxMessages);
         }
     }
@@ -70,13 +66,10 @@ class NotificationSimulationTest {
     @ParameterizedTest
     @CsvSource({"0.05, 0.3, 0", "0.05, 50, 1", "0.3, 0.1, 1", "0.3, 2, 1"})
     @Tag("verify")
-    void steadyErrorRateSendsNoRepeatedMessages(
-            double errorRate, double requestsPerSecond, int messages) {
+    void steadyErrorRateSendsNoRepeatedMessages(double errorRate, double requestsPerSecond, int messages) {
         var site = new Site(Random.from(new SplittableRandom(SEED)));
         site.balancers.forEach(each -> each.backend("shop").requestsPerSecond = requestsPerSecond);
-        site.clock.after(
-                Duration.ofMinutes(5),
-                () -> site.apps("shop").forEach(app -> app.errorRate = errorRate));
+        site.clock.after(Duration.ofMinutes(5), () -> site.apps("shop").forEach(app -> app.errorRate = errorRate));
 
         new SimulatedWatch(site.leader, site.clock, site.oracle::receive)
                 .runUntil(() -> site.now() > HALF_HOUR.toSeconds());
@@ -102,18 +95,16 @@ class NotificationSimulationTest {
     })
     void failedRequestsAreResolvedOnlyIfClientsAreServed(String events, String expected) {
         var site = new Site(Random.from(new SplittableRandom(SEED)));
-        site.balancers.forEach(
-                balancer -> balancer.backends.forEach(each -> each.requestsPerSecond = 0));
+        site.balancers.forEach(balancer -> balancer.backends.forEach(each -> each.requestsPerSecond = 0));
         // The other load balancer is a standby without requests.
         Balancer active = site.balancers.getFirst();
         Backend backend = active.backend("shop");
         List<App> apps = site.apps("shop");
         var watch = new SimulatedWatch(site.leader, site.clock, site.oracle::receive);
-        IntConsumer run =
-                seconds -> {
-                    int end = site.now() + seconds;
-                    watch.runUntil(() -> site.now() >= end);
-                };
+        IntConsumer run = seconds -> {
+            int end = site.now() + seconds;
+            watch.runUntil(() -> site.now() >= end);
+        };
         backend.requestsPerSecond = 5;
         run.accept(30);
         apps.forEach(app -> app.errorRate = 1);
@@ -177,8 +168,7 @@ class NotificationSimulationTest {
         for (int second = 30; second < duration.toSeconds(); second += random.nextInt(1, 150)) {
             boolean isFault = hasFaults && random.nextInt(3) == 0;
             site.clock.after(
-                    Duration.ofSeconds(second),
-                    isFault ? operations::startFault : operations::startRoutineWork);
+                    Duration.ofSeconds(second), isFault ? operations::startFault : operations::startRoutineWork);
         }
         return runUntilIdle(site, operations, duration);
     }

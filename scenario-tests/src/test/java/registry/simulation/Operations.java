@@ -39,32 +39,19 @@ final class Operations {
             case 2 -> start("scaling", () -> scale(service), service);
             case 3 -> start("batch job", () -> runOnce("job" + site.now(), between(1, 200)), "job");
             case 4 -> start("preview", () -> runOnce("preview", 0), "preview");
-            case 5 ->
-                    start(
-                            "reboot",
-                            () -> reboot(worker),
-                            worker.name,
-                            "web",
-                            "shop",
-                            "job",
-                            "preview");
+            case 5 -> start("reboot", () -> reboot(worker), worker.name, "web", "shop", "job", "preview");
             case 6 -> start("reboot", () -> reboot(balancer.host), balancer.host.name, "balancers");
             case 7 -> start("rolling restart", this::restartServers, "servers");
             case 8 ->
-                    start(
-                            "controller restart",
-                            () -> toggle(between(1, 4), on -> balancer.isControllerRunning = !on),
-                            balancer.host.name,
-                            "balancers",
-                            "web",
-                            "shop");
+                start(
+                        "controller restart",
+                        () -> toggle(between(1, 4), on -> balancer.isControllerRunning = !on),
+                        balancer.host.name,
+                        "balancers",
+                        "web",
+                        "shop");
             case 9 -> start("recurring job", () -> repeatJob(worker), worker.name, "servers");
-            case 10 ->
-                    start(
-                            "abandoned deployment",
-                            () -> crashLoop(worker, between(10, 200)),
-                            worker.name,
-                            "servers");
+            case 10 -> start("abandoned deployment", () -> crashLoop(worker, between(10, 200)), worker.name, "servers");
             default -> start("reload", balancer::reload, balancer.host.name);
         }
     }
@@ -81,12 +68,7 @@ final class Operations {
     void startFault(RareFault fault) {
         Host worker = pick(site.workers);
         switch (fault) {
-            case CRASH_LOOP ->
-                    start(
-                            "crash loop",
-                            () -> crashLoop(worker, between(500, 700)),
-                            worker.name,
-                            "servers");
+            case CRASH_LOOP -> start("crash loop", () -> crashLoop(worker, between(500, 700)), worker.name, "servers");
             case OVERLAPPING_OUTAGES -> startAlone("overlapping outages", this::failBothBackends);
             case DATABASE_RESTART -> startAlone("database restart", this::restartDatabase);
             case LOST_TAG -> startAlone("lost tag", () -> loseTag(worker));
@@ -96,64 +78,37 @@ final class Operations {
 
     void startFault() {
         String service = pick(List.of("web", "shop", "db", "cache", "cart"));
-        List<App> apps =
-                random.nextBoolean() ? site.apps(service) : List.of(pick(site.apps(service)));
-        String ids = " " + apps.stream().map(app -> app.host.name + "/" + app.id).toList();
+        List<App> apps = random.nextBoolean() ? site.apps(service) : List.of(pick(site.apps(service)));
+        String ids =
+                " " + apps.stream().map(app -> app.host.name + "/" + app.id).toList();
         Host worker = pick(site.workers);
         Host server = pick(site.servers);
         Balancer balancer = pick(site.balancers);
         double rate = pick(List.of(0.05, 0.3, 0.75, 1.0));
         switch (random.nextInt(17)) {
-            case 0, 1 ->
-                    fault("crash" + ids, on -> apps.forEach(app -> app.isRunning = !on), service);
+            case 0, 1 -> fault("crash" + ids, on -> apps.forEach(app -> app.isRunning = !on), service);
             case 2, 3 ->
-                    fault(
-                            "error rate " + rate + ids,
-                            on -> apps.forEach(app -> app.errorRate = on ? rate : 0),
-                            service + " requests");
-            case 4 ->
-                    fault(
-                            "maintenance" + ids,
-                            on -> apps.forEach(app -> app.isInMaintenance = on),
-                            service);
+                fault(
+                        "error rate " + rate + ids,
+                        on -> apps.forEach(app -> app.errorRate = on ? rate : 0),
+                        service + " requests");
+            case 4 -> fault("maintenance" + ids, on -> apps.forEach(app -> app.isInMaintenance = on), service);
             case 5 ->
-                    fault(
-                            "firewall" + ids,
-                            on ->
-                                    apps.forEach(
-                                            app -> app.isBlocked = on && !service.equals("cache")),
-                            service);
+                fault(
+                        "firewall" + ids,
+                        on -> apps.forEach(app -> app.isBlocked = on && !service.equals("cache")),
+                        service);
             case 6 -> fault("power failure", on -> setPower(worker, !on, false), worker.name);
             case 7 -> fault("shutdown", on -> setPower(worker, !on, true), worker.name);
             case 8 -> fault("power failure", on -> server.isOn = !on, server.name, "servers");
             case 9 ->
-                    fault(
-                            "quorum loss",
-                            on -> site.servers.forEach(host -> host.isOn = !on || host == server),
-                            "servers");
+                fault("quorum loss", on -> site.servers.forEach(host -> host.isOn = !on || host == server), "servers");
             case 10 ->
-                    fault(
-                            "stopped controller",
-                            on -> balancer.isControllerRunning = !on,
-                            balancer.host.name,
-                            "balancers");
-            case 11 ->
-                    fault(
-                            "power failure",
-                            on -> balancer.host.isOn = !on,
-                            balancer.host.name,
-                            "balancers");
-            case 12 ->
-                    fault(
-                            "no primary",
-                            on -> site.apps("db").getFirst().tag = on ? "replica" : "primary",
-                            "db");
+                fault("stopped controller", on -> balancer.isControllerRunning = !on, balancer.host.name, "balancers");
+            case 11 -> fault("power failure", on -> balancer.host.isOn = !on, balancer.host.name, "balancers");
+            case 12 -> fault("no primary", on -> site.apps("db").getFirst().tag = on ? "replica" : "primary", "db");
             case 13, 14, 15 -> startFault(pick(List.of(RareFault.values())));
-            default ->
-                    start(
-                            "broken first deployment",
-                            () -> runOnce("job" + site.now(), between(300, 600)),
-                            "job");
+            default -> start("broken first deployment", () -> runOnce("job" + site.now(), between(300, 600)), "job");
         }
     }
 
@@ -201,33 +156,33 @@ final class Operations {
     private void loseTag(Host host) {
         App app = site.add("preview", host);
         app.isRunning = true;
-        List<Backend> backends =
-                site.balancers.stream().map(each -> each.backend("public:preview")).toList();
+        List<Backend> backends = site.balancers.stream()
+                .map(each -> each.backend("public:preview"))
+                .toList();
         then(10, () -> backends.forEach(each -> each.requestsPerSecond = 5));
         then(10, () -> app.tag = "lost");
         then(0, () -> site.oracle.unrecovered.add("preview"));
         then(between(40, 100), () -> backends.forEach(each -> each.exists = false));
         then(50, () -> site.oracle.checkEnded("preview"));
-        then(
-                0,
-                () -> {
-                    site.oracle.unrecovered.remove("preview");
-                    site.remove(app);
-                    for (Backend backend : backends) {
-                        backend.requestsPerSecond = 0;
-                        backend.resetCounters();
-                        backend.exists = true;
-                    }
-                });
+        then(0, () -> {
+            site.oracle.unrecovered.remove("preview");
+            site.remove(app);
+            for (Backend backend : backends) {
+                backend.requestsPerSecond = 0;
+                backend.resetCounters();
+                backend.exists = true;
+            }
+        });
     }
 
     /**
-     * A service fails under traffic until its clients give up. Its failures then expire, or are
-     * lost in a restart, and it fails again.
+     * A service fails under traffic until its clients give up. Its failures then expire, or are lost in a restart, and
+     * it fails again.
      */
     private void failAndBecomeIdle() {
         List<App> apps = site.apps("shop");
-        List<Backend> backends = site.balancers.stream().map(each -> each.backend("shop")).toList();
+        List<Backend> backends =
+                site.balancers.stream().map(each -> each.backend("shop")).toList();
         Consumer<Double> setRate = rate -> backends.forEach(each -> each.requestsPerSecond = rate);
         Consumer<Boolean> errors = on -> apps.forEach(app -> app.errorRate = on ? 1 : 0);
         Consumer<Boolean> crash = on -> apps.forEach(app -> app.isRunning = !on);
@@ -237,12 +192,8 @@ final class Operations {
         then(1, () -> errors.accept(false));
         then(0, () -> site.oracle.unrecovered.add("shop"));
         if (random.nextBoolean()) {
-            then(
-                    between(25, 100),
-                    () -> site.balancers.forEach(each -> each.isControllerRunning = false));
-            then(
-                    between(1, 4),
-                    () -> site.balancers.forEach(each -> each.isControllerRunning = true));
+            then(between(25, 100), () -> site.balancers.forEach(each -> each.isControllerRunning = false));
+            then(between(1, 4), () -> site.balancers.forEach(each -> each.isControllerRunning = true));
         } else {
             then(290, () -> site.oracle.checkStillDown("shop"));
         }
@@ -250,13 +201,11 @@ final class Operations {
         then(0, () -> site.oracle.unrecovered.remove("shop"));
         boolean crashes = random.nextBoolean();
         Consumer<Boolean> next = crashes ? crash : errors;
-        then(
-                between(60, 200),
-                () -> {
-                    site.oracle.forgetOutage("shop");
-                    setRate.accept(!crashes || random.nextBoolean() ? 5.0 : 0.0);
-                    next.accept(true);
-                });
+        then(between(60, 200), () -> {
+            site.oracle.forgetOutage("shop");
+            setRate.accept(!crashes || random.nextBoolean() ? 5.0 : 0.0);
+            next.accept(true);
+        });
         then(45, () -> next.accept(false));
         then(0, () -> setRate.accept(5.0));
     }
@@ -271,12 +220,8 @@ final class Operations {
         site.balancers.forEach(each -> each.backend(key).requestsPerSecond = 20);
         first.isRunning = false;
         for (int i = 0; i < 2; i++) {
-            Consumer<Boolean> failure =
-                    pick(
-                            List.of(
-                                    on -> second.isRunning = !on,
-                                    on -> second.isBlocked = on,
-                                    on -> second.errorRate = on ? 1 : 0));
+            Consumer<Boolean> failure = pick(List.of(
+                    on -> second.isRunning = !on, on -> second.isBlocked = on, on -> second.errorRate = on ? 1 : 0));
             then(between(80, 120), () -> site.oracle.forgetOutage(key));
             then(1, () -> failure.accept(true));
             then(between(45, 60), () -> failure.accept(false));
@@ -285,15 +230,13 @@ final class Operations {
     }
 
     /**
-     * The database behind a connection pool restarts. Sometimes it first refuses connections until
-     * its clients give up, which must not look like a recovery.
+     * The database behind a connection pool restarts. Sometimes it first refuses connections until its clients give up,
+     * which must not look like a recovery.
      */
     private void restartDatabase() {
         App app = site.apps("orders").getFirst();
         Consumer<Double> setRate =
-                rate ->
-                        site.balancers.forEach(
-                                each -> each.backend("orders").requestsPerSecond = rate);
+                rate -> site.balancers.forEach(each -> each.backend("orders").requestsPerSecond = rate);
         if (random.nextBoolean()) {
             // An earlier incident must end first, because it would include this outage.
             then(60, () -> app.isRefusing = true);
@@ -310,14 +253,7 @@ final class Operations {
     /** Starts an operation whose outcome can be predicted only if nothing else is going on. */
     private void startAlone(String name, Runnable schedule) {
         Stream<String> services =
-                Stream.of(
-                        "shop",
-                        "shop requests",
-                        "cart",
-                        "cart requests",
-                        "preview",
-                        "servers",
-                        "balancers");
+                Stream.of("shop", "shop requests", "cart", "cart requests", "preview", "servers", "balancers");
         start(
                 name,
                 schedule,
@@ -380,22 +316,17 @@ final class Operations {
 
     private void restartServers() {
         for (Host server : site.servers) {
-            then(
-                    between(6, 20),
-                    () -> {
-                        server.isOn = false;
-                        site.electionEndsAt = site.now() + between(0, 4);
-                    });
+            then(between(6, 20), () -> {
+                server.isOn = false;
+                site.electionEndsAt = site.now() + between(0, 4);
+            });
             then(between(3, 150), () -> server.isOn = true);
         }
         then(0, () -> site.isWatchRestarting = true);
     }
 
     private void fault(String name, Consumer<Boolean> setActive, String... targets) {
-        start(
-                name,
-                () -> toggle(random.nextBoolean() ? between(2, 90) : between(90, 800), setActive),
-                targets);
+        start(name, () -> toggle(random.nextBoolean() ? between(2, 90) : between(90, 800), setActive), targets);
     }
 
     private void toggle(int seconds, Consumer<Boolean> setActive) {

@@ -10,12 +10,12 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Compares the notifications with what happened in the {@link Site}. Like an operator, it reads
- * only the messages, and never the health summary.
+ * Compares the notifications with what happened in the {@link Site}. Like an operator, it reads only the messages, and
+ * never the health summary.
  *
- * <p>In each second, the site reports its outages and risks, which must be notified if they last.
- * It also reports the possible ones, for which either outcome is right. The outage of a backend
- * counts under the names of both the service and the backend.
+ * <p>In each second, the site reports its outages and risks, which must be notified if they last. It also reports the
+ * possible ones, for which either outcome is right. The outage of a backend counts under the names of both the service
+ * and the backend.
  */
 final class Oracle {
     static final String CLUSTER = "leader";
@@ -75,17 +75,11 @@ final class Oracle {
     }
 
     void checkEnded(String name) {
-        check(
-                open.values().stream().noneMatch(each -> each.down().contains(name)),
-                "missed end",
-                name);
+        check(open.values().stream().noneMatch(each -> each.down().contains(name)), "missed end", name);
     }
 
     void checkStillDown(String name) {
-        check(
-                open.values().stream().anyMatch(each -> each.down().contains(name)),
-                "false recovery",
-                name);
+        check(open.values().stream().anyMatch(each -> each.down().contains(name)), "false recovery", name);
     }
 
     /** Checks the service's own incident. That of a node can stay open for another service. */
@@ -106,9 +100,7 @@ final class Oracle {
         periods.merge(key, new Period(now, now), (old, _) -> new Period(old.start(), now));
     }
 
-    /**
-     * Starts the deadlines again, because the watch does not store how long a problem has lasted.
-     */
+    /** Starts the deadlines again, because the watch does not store how long a problem has lasted. */
     void watchRestarted() {
         outages.clear();
         risks.clear();
@@ -122,25 +114,20 @@ final class Oracle {
             // Nothing else can be observed without a quorum, so it may be reported afterward.
             outages.keySet().retainAll(Set.of(CLUSTER));
             risks.clear();
-            lastPossibleOutages.replaceAll(
-                    (_, last) -> now - last <= DEADLINE_SECONDS ? now : last);
+            lastPossibleOutages.replaceAll((_, last) -> now - last <= DEADLINE_SECONDS ? now : last);
             possibleRisks.replaceAll((_, period) -> new Period(period.start(), now));
         }
         possibleRisks.values().removeIf(period -> now - period.end() > DEADLINE_SECONDS + 10);
-        outages.forEach((name, period) ->
-                check(
-                        now - period.start() < DEADLINE_SECONDS
-                                || open.values().stream()
-                                        .anyMatch(each -> each.down().contains(name)),
-                        "missed outage",
-                        name));
-        risks.forEach((risk, period) ->
-                check(
-                        now - period.start() < RISK_DELAY_SECONDS + DEADLINE_SECONDS
-                                || open.values().stream()
-                                        .anyMatch(each -> each.names().contains(risk.name())),
-                        "missed risk",
-                        risk.name()));
+        outages.forEach((name, period) -> check(
+                now - period.start() < DEADLINE_SECONDS
+                        || open.values().stream().anyMatch(each -> each.down().contains(name)),
+                "missed outage",
+                name));
+        risks.forEach((risk, period) -> check(
+                now - period.start() < RISK_DELAY_SECONDS + DEADLINE_SECONDS
+                        || open.values().stream().anyMatch(each -> each.names().contains(risk.name())),
+                "missed risk",
+                risk.name()));
     }
 
     void receive(JsonNode notification) {
@@ -152,18 +139,15 @@ final class Oracle {
         for (JsonNode change : notification.path("Changes")) {
             messages++;
             String id = change.path("ID").asText();
-            String message = change.path("Title").asText() + "; " + change.path("Detail").asText();
+            String message =
+                    change.path("Title").asText() + "; " + change.path("Detail").asText();
             Set<String> names = words(message);
-            Incident incident =
-                    open.computeIfAbsent(id, _ -> new Incident(new HashSet<>(), new HashSet<>()));
+            Incident incident = open.computeIfAbsent(id, _ -> new Incident(new HashSet<>(), new HashSet<>()));
             switch (change.path("To").asText()) {
                 case "down" -> {
-                    List<String> down =
-                            namesOfOutage(message).stream()
-                                    .filter(name ->
-                                            now - lastPossibleOutages.getOrDefault(name, -1000)
-                                                    <= DEADLINE_SECONDS)
-                                    .toList();
+                    List<String> down = namesOfOutage(message).stream()
+                            .filter(name -> now - lastPossibleOutages.getOrDefault(name, -1000) <= DEADLINE_SECONDS)
+                            .toList();
                     check(!down.isEmpty(), "unwanted outage", id);
                     check(!announced.containsAll(down), "repeated outage", id);
                     incident.down().addAll(down);
@@ -173,21 +157,17 @@ final class Oracle {
                 case "degraded" -> {
                     // A failed node may be named early, in the message about the outage that it
                     // caused.
-                    int delay =
-                            id.startsWith("node:") && !Collections.disjoint(names, newlyAnnounced)
-                                    ? 0
-                                    : RISK_DELAY_SECONDS;
+                    int delay = id.startsWith("node:") && !Collections.disjoint(names, newlyAnnounced)
+                            ? 0
+                            : RISK_DELAY_SECONDS;
                     check(
                             possibleRisks.entrySet().stream()
-                                    .anyMatch(each ->
-                                            names.contains(each.getKey().name())
+                                    .anyMatch(
+                                            each -> names.contains(each.getKey().name())
                                                     && now - each.getValue().start() >= delay),
                             "unwanted risk",
                             id);
-                    check(
-                            incident.names().isEmpty() || !id.startsWith("service:"),
-                            "repeated risk",
-                            id);
+                    check(incident.names().isEmpty() || !id.startsWith("service:"), "repeated risk", id);
                 }
                 case "healthy", "unknown" -> {
                     // A premature end shows up as a missed outage or risk in the next second.
@@ -197,10 +177,7 @@ final class Oracle {
                                     || Collections.disjoint(incident.down(), unrecovered),
                             "false recovery",
                             id);
-                    check(
-                            !undiscoverable.contains(id.replaceFirst("^service:", "")),
-                            "end while down",
-                            id);
+                    check(!undiscoverable.contains(id.replaceFirst("^service:", "")), "end while down", id);
                     open.remove(id);
                 }
                 default -> check(false, "unwanted state", id);
@@ -233,16 +210,12 @@ final class Oracle {
 
     private void check(boolean condition, String violation, Object subject) {
         if (!condition) {
-            throw new AssertionError(
-                    "%s: %s at %ds%n%s"
-                            .formatted(
-                                    violation,
-                                    subject,
-                                    now,
-                                    String.join(
-                                            "\n",
-                                            log.subList(
-                                                    Math.max(0, log.size() - 25), log.size()))));
+            throw new AssertionError("%s: %s at %ds%n%s"
+                    .formatted(
+                            violation,
+                            subject,
+                            now,
+                            String.join("\n", log.subList(Math.max(0, log.size() - 25), log.size()))));
         }
     }
 }

@@ -34,8 +34,9 @@ final class Site {
     private int nextPort = 1;
 
     Site(Random random) {
-        balancers =
-                addHosts("lb", 2).stream().map(host -> new Balancer(host, this, random)).toList();
+        balancers = addHosts("lb", 2).stream()
+                .map(host -> new Balancer(host, this, random))
+                .toList();
         workers.forEach(host -> add("web", host));
         add("shop", workers.get(1));
         add("shop", workers.get(2));
@@ -52,10 +53,9 @@ final class Site {
     }
 
     private List<Host> addHosts(String prefix, int count) {
-        List<Host> added =
-                IntStream.rangeClosed(1, count)
-                        .mapToObj(i -> new Host(prefix + i, leader, clock))
-                        .toList();
+        List<Host> added = IntStream.rangeClosed(1, count)
+                .mapToObj(i -> new Host(prefix + i, leader, clock))
+                .toList();
         hosts.addAll(added);
         return added;
     }
@@ -126,9 +126,7 @@ final class Site {
         for (Host host : workers) {
             for (Host.Entry entry : host.catalog.values()) {
                 isPassing.merge(
-                        entry.app().service,
-                        entry.isPassing() && host.isPassingInCatalog(),
-                        Boolean::logicalOr);
+                        entry.app().service, entry.isPassing() && host.isPassingInCatalog(), Boolean::logicalOr);
             }
         }
         isPassing.values().removeIf(Boolean::booleanValue);

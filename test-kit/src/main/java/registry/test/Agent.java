@@ -12,8 +12,8 @@ import java.util.Map;
 import java.util.function.BooleanSupplier;
 
 /**
- * A server or client agent of a {@link TestCluster}, whose class comment describes blocking and
- * errors. An agent keeps its addresses when it is restarted or wiped.
+ * A server or client agent of a {@link TestCluster}, whose class comment describes blocking and errors. An agent keeps
+ * its addresses when it is restarted or wiped.
  */
 public final class Agent {
     private static final Duration CATALOG_TIMEOUT = Duration.ofMinutes(1);
@@ -63,7 +63,8 @@ public final class Agent {
 
     /** {@return the current state of the process} */
     public State state() {
-        String state = cluster.query("cluster").get("agents").get(name).get("state").text();
+        String state =
+                cluster.query("cluster").get("agents").get(name).get("state").text();
         return State.valueOf(state.toUpperCase(Locale.ROOT));
     }
 
@@ -87,9 +88,7 @@ public final class Agent {
         command("kill");
     }
 
-    /**
-     * Shuts the agent down with SIGTERM. By default, a client agent leaves and a server does not.
-     */
+    /** Shuts the agent down with SIGTERM. By default, a client agent leaves and a server does not. */
     public void stop() {
         command("stop");
     }
@@ -110,8 +109,8 @@ public final class Agent {
     }
 
     /**
-     * Cuts this agent off from all other agents until {@link TestCluster#heal}. It still responds
-     * to its own HTTP and DNS clients.
+     * Cuts this agent off from all other agents until {@link TestCluster#heal}. It still responds to its own HTTP and
+     * DNS clients.
      */
     public void isolate() {
         command("isolate");
@@ -123,9 +122,8 @@ public final class Agent {
     }
 
     /**
-     * Marks this node as failed without waiting for failure detection. Its {@code serfHealth} check
-     * becomes critical, which invalidates its sessions. The agent must be stopped, frozen, or cut
-     * off from the leader.
+     * Marks this node as failed without waiting for failure detection. Its {@code serfHealth} check becomes critical,
+     * which invalidates its sessions. The agent must be stopped, frozen, or cut off from the leader.
      */
     public void markFailed() {
         command("fail");
@@ -143,18 +141,14 @@ public final class Agent {
      * @param tags the tags of this instance
      */
     public void registerService(String service, int port, String... tags) {
-        String definition =
-                Json.write(Map.of("Name", service, "Port", port, "Tags", List.of(tags)));
-        cluster.callAgent(
-                "PUT", http().resolve("/v1/agent/service/register"), definition.getBytes(UTF_8));
-        awaitCatalog(
-                "service " + service, () -> catalogPort(service).equals(Integer.toString(port)));
+        String definition = Json.write(Map.of("Name", service, "Port", port, "Tags", List.of(tags)));
+        cluster.callAgent("PUT", http().resolve("/v1/agent/service/register"), definition.getBytes(UTF_8));
+        awaitCatalog("service " + service, () -> catalogPort(service).equals(Integer.toString(port)));
     }
 
     /**
-     * Registers a service instance with a passing check on this agent, and waits until both are in
-     * the catalog. The check keeps its status until the test changes it. {@link ServiceInstance}
-     * describes the timeout and errors.
+     * Registers a service instance with a passing check on this agent, and waits until both are in the catalog. The
+     * check keeps its status until the test changes it. {@link ServiceInstance} describes the timeout and errors.
      *
      * @param service the name of the service
      * @param id the ID of the instance, which replaces any instance with that ID on this agent
@@ -176,12 +170,10 @@ public final class Agent {
                         "timed out waiting for %s of %s to reach the catalog; check that the agent can reach a leader"
                                 .formatted(change, name));
             }
-            ClusterProcess.unchecked(
-                    "wait for " + change,
-                    () -> {
-                        Thread.sleep(POLL_INTERVAL_MILLIS);
-                        return true;
-                    });
+            ClusterProcess.unchecked("wait for " + change, () -> {
+                Thread.sleep(POLL_INTERVAL_MILLIS);
+                return true;
+            });
         }
     }
 
@@ -191,8 +183,7 @@ public final class Agent {
 
     /** Reads this node from the {@code catalog} or {@code health} endpoint. */
     Json readNode(String endpoint) {
-        return Json.parse(
-                cluster.callAgent("GET", apiUri(endpoint + "/node/" + name), new byte[0]));
+        return Json.parse(cluster.callAgent("GET", apiUri(endpoint + "/node/" + name), new byte[0]));
     }
 
     /** Returns the URI of an unescaped path below {@code /v1/}. */

@@ -32,11 +32,10 @@ final class ClusterProcess {
     ClusterProcess(List<String> command) throws IOException {
         process = new ProcessBuilder(command).redirectErrorStream(true).start();
         try {
-            http =
-                    HttpClient.newBuilder()
-                            .version(HttpClient.Version.HTTP_1_1)
-                            .proxy(HttpClient.Builder.NO_PROXY)
-                            .build();
+            http = HttpClient.newBuilder()
+                    .version(HttpClient.Version.HTTP_1_1)
+                    .proxy(HttpClient.Builder.NO_PROXY)
+                    .build();
             startupLine = readStartupLine(command);
         } catch (IOException | RuntimeException e) {
             process.getOutputStream().close();
@@ -54,8 +53,7 @@ final class ClusterProcess {
             }
             skipped.append('\n').append(line);
         }
-        throw new IllegalStateException(
-                String.join(" ", command) + " exited before the cluster was ready:" + skipped);
+        throw new IllegalStateException(String.join(" ", command) + " exited before the cluster was ready:" + skipped);
     }
 
     Json startupLine() {
@@ -74,13 +72,9 @@ final class ClusterProcess {
 
     private Json control(String path, String method, String body) {
         URI uri = URI.create(startupLine.get("control").text() + "/v1/" + path);
-        HttpResponse<String> response =
-                send(
-                        HttpRequest.newBuilder(uri)
-                                .header(
-                                        "Authorization",
-                                        "Bearer " + startupLine.get("secret").text())
-                                .method(method, BodyPublishers.ofString(body)));
+        HttpResponse<String> response = send(HttpRequest.newBuilder(uri)
+                .header("Authorization", "Bearer " + startupLine.get("secret").text())
+                .method(method, BodyPublishers.ofString(body)));
         Json json = Json.parse(response.body());
         if (response.statusCode() == 200) {
             return json;
@@ -93,12 +87,10 @@ final class ClusterProcess {
 
     /** Sends a request with the management token to an agent, and returns the response body. */
     String callAgent(String method, URI uri, byte[] body) {
-        HttpResponse<String> response =
-                send(
-                        HttpRequest.newBuilder(uri)
-                                .timeout(AGENT_TIMEOUT)
-                                .header("X-Consul-Token", startupLine.get("token").text())
-                                .method(method, BodyPublishers.ofByteArray(body)));
+        HttpResponse<String> response = send(HttpRequest.newBuilder(uri)
+                .timeout(AGENT_TIMEOUT)
+                .header("X-Consul-Token", startupLine.get("token").text())
+                .method(method, BodyPublishers.ofByteArray(body)));
         if (response.statusCode() != 200) {
             throw new IllegalStateException(
                     "%s %s: %s %s".formatted(method, uri, response.statusCode(), response.body()));
@@ -108,18 +100,15 @@ final class ClusterProcess {
 
     private HttpResponse<String> send(HttpRequest.Builder builder) {
         HttpRequest request = builder.build();
-        return unchecked(
-                "call " + request.uri(), () -> http.send(request, BodyHandlers.ofString(UTF_8)));
+        return unchecked("call " + request.uri(), () -> http.send(request, BodyHandlers.ofString(UTF_8)));
     }
 
     /** Blocks until the agents have exited and their data is deleted. */
     void close() {
-        unchecked(
-                "stop the cluster",
-                () -> {
-                    process.getOutputStream().close();
-                    return process.waitFor();
-                });
+        unchecked("stop the cluster", () -> {
+            process.getOutputStream().close();
+            return process.waitFor();
+        });
     }
 
     /** Runs a call, and reports its failure as "failed to {@code action}". */

@@ -14,9 +14,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A parsed JSON value: an object's fields, an array's elements, or the text of a scalar. The
- * published jar contains a relocated copy of the parser, so that it does not conflict with the
- * application's version of Jackson.
+ * A parsed JSON value: an object's fields, an array's elements, or the text of a scalar. The published jar contains a
+ * relocated copy of the parser, so that it does not conflict with the application's version of Jackson.
  */
 record Json(Map<String, Json> fields, List<Json> elements, String text) {
     private static final JsonFactory FACTORY = new JsonFactory();

@@ -9,17 +9,15 @@ import java.nio.file.Path;
 import java.util.Locale;
 
 /**
- * Locates the {@code registry} command. The test kit's jar contains the registry distribution as
- * one tarball per platform.
+ * Locates the {@code registry} command. The test kit's jar contains the registry distribution as one tarball per
+ * platform.
  */
 final class RegistryBinary {
     /**
-     * The shell script that unpacks the tarball. If several JVMs run it concurrently, each unpacks
-     * into its own temporary directory. The first one renames its directory to the target, and the
-     * others discard theirs.
+     * The shell script that unpacks the tarball. If several JVMs run it concurrently, each unpacks into its own
+     * temporary directory. The first one renames its directory to the target, and the others discard theirs.
      */
-    private static final String UNPACK =
-            """
+    private static final String UNPACK = """
             mkdir -p "${0%/*}" && part=$(mktemp -d "$0.XXXXXX") && tar -xz --strip-components=1 -C "$part" || exit
             mv -T "$part" "$0" 2>/dev/null || rm -rf "$part"
             """;
@@ -27,8 +25,8 @@ final class RegistryBinary {
     private RegistryBinary() {}
 
     /**
-     * Returns the path of the command. If the system property {@code registry.home} is set, that
-     * installation is used. Otherwise the tarball is unpacked into the user's cache directory.
+     * Returns the path of the command. If the system property {@code registry.home} is set, that installation is used.
+     * Otherwise the tarball is unpacked into the user's cache directory.
      */
     static String path() throws IOException, InterruptedException {
         String home = System.getProperty("registry.home", "");
@@ -36,27 +34,22 @@ final class RegistryBinary {
     }
 
     private static String unpacked() throws IOException, InterruptedException {
-        String platform =
-                System.getProperty("os.name").toLowerCase(Locale.ROOT)
-                        + "-"
-                        + System.getProperty("os.arch").replace("amd64", "x86_64");
+        String platform = System.getProperty("os.name").toLowerCase(Locale.ROOT)
+                + "-"
+                + System.getProperty("os.arch").replace("amd64", "x86_64");
         URL tarball = RegistryBinary.class.getResource("registry-" + platform + ".tar.gz");
         if (tarball == null) {
-            throw new IOException(
-                    "this library does not contain registry for "
-                            + platform
-                            + "; set the system property registry.home to an installation, or run "
-                            + "the container image with TestCluster.ofCommand");
+            throw new IOException("this library does not contain registry for "
+                    + platform
+                    + "; set the system property registry.home to an installation, or run "
+                    + "the container image with TestCluster.ofCommand");
         }
         String cache = System.getenv("XDG_CACHE_HOME");
         // The checksum gives each build its own directory.
-        long checksum = ((JarURLConnection) tarball.openConnection()).getJarEntry().getCrc();
-        Path directory =
-                Path.of(
-                                cache == null || cache.isEmpty()
-                                        ? System.getProperty("user.home") + "/.cache"
-                                        : cache)
-                        .resolve("registry/%08x".formatted(checksum));
+        long checksum =
+                ((JarURLConnection) tarball.openConnection()).getJarEntry().getCrc();
+        Path directory = Path.of(cache == null || cache.isEmpty() ? System.getProperty("user.home") + "/.cache" : cache)
+                .resolve("registry/%08x".formatted(checksum));
         if (!Files.exists(directory)) {
             var command = new ProcessBuilder("sh", "-c", UNPACK, directory.toString());
             Process shell = command.redirectError(Redirect.INHERIT).start();

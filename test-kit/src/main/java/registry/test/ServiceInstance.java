@@ -8,13 +8,12 @@ import java.util.Map;
 import java.util.function.BooleanSupplier;
 
 /**
- * A service instance whose health check the test controls. {@link Agent#registerInstance} creates
- * it.
+ * A service instance whose health check the test controls. {@link Agent#registerInstance} creates it.
  *
- * <p>Each change blocks until the leader's catalog shows it. Stale reads, DNS and the application's
- * watches can see it slightly later. A change throws {@link IllegalStateException} if the instance
- * is no longer registered, or if the catalog does not show the change after one minute. It throws
- * {@link java.io.UncheckedIOException} if the agent is stopped or frozen.
+ * <p>Each change blocks until the leader's catalog shows it. Stale reads, DNS and the application's watches can see it
+ * slightly later. A change throws {@link IllegalStateException} if the instance is no longer registered, or if the
+ * catalog does not show the change after one minute. It throws {@link java.io.UncheckedIOException} if the agent is
+ * stopped or frozen.
  *
  * <p>Any thread may change an instance, but only one at a time.
  */
@@ -57,9 +56,7 @@ public final class ServiceInstance {
 
     void register(String service, int port, List<String> tags) {
         Map<String, String> check = Map.of("TTL", CHECK_TTL, "Status", "passing");
-        put(
-                "service/register",
-                Map.of("Name", service, "ID", id, "Port", port, "Tags", tags, "Check", check));
+        put("service/register", Map.of("Name", service, "ID", id, "Port", port, "Tags", tags, "Check", check));
         await("registration", () -> isInCatalog(service, port, tags));
         // An instance that replaces another one inherits the status of its check.
         recover();
@@ -71,23 +68,24 @@ public final class ServiceInstance {
     }
 
     private void await(String change, BooleanSupplier isInCatalog) {
-        agent.awaitCatalog(
-                "the %s of instance %s".formatted(change, id),
-                () -> {
-                    try {
-                        return isInCatalog.getAsBoolean();
-                    } catch (IllegalStateException e) {
-                        // Reads fail while the agent cannot reach a leader.
-                        return false;
-                    }
-                });
+        agent.awaitCatalog("the %s of instance %s".formatted(change, id), () -> {
+            try {
+                return isInCatalog.getAsBoolean();
+            } catch (IllegalStateException e) {
+                // Reads fail while the agent cannot reach a leader.
+                return false;
+            }
+        });
     }
 
     private boolean isInCatalog(String service, int port, List<String> tags) {
         Json entry = catalogEntry();
         return entry.get("Service").text().equals(service)
                 && entry.get("Port").text().equals(Integer.toString(port))
-                && entry.get("Tags").elements().stream().map(Json::text).toList().equals(tags);
+                && entry.get("Tags").elements().stream()
+                        .map(Json::text)
+                        .toList()
+                        .equals(tags);
     }
 
     private boolean hasStatusInCatalog(String status) {

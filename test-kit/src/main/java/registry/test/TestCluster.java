@@ -13,9 +13,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cluster of real agent processes. The servers are named s1, s2 and so on, and the client agents
- * c1, c2 and so on. This class needs no test framework; for JUnit, use {@link
- * TestClusterExtension}.
+ * A cluster of real agent processes. The servers are named s1, s2 and so on, and the client agents c1, c2 and so on.
+ * This class needs no test framework; for JUnit, use {@link TestClusterExtension}.
  *
  * <pre>{@code
  * try (TestCluster cluster = TestCluster.of(3).start()) {
@@ -26,9 +25,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The cluster is removed when it is closed or this JVM exits for any reason.
  *
- * <p>Each command blocks until it has taken effect, for at most three minutes. It throws {@link
- * IllegalArgumentException} for an unknown agent or session, and {@link IllegalStateException} if
- * it times out or the cluster's state does not allow it. This class is thread-safe.
+ * <p>Each command blocks until it has taken effect, for at most three minutes. It throws
+ * {@link IllegalArgumentException} for an unknown agent or session, and {@link IllegalStateException} if it times out
+ * or the cluster's state does not allow it. This class is thread-safe.
  */
 public sealed class TestCluster implements AutoCloseable permits TestClusterExtension {
     private static final int LOG_TAIL_LINES = 100;
@@ -46,8 +45,7 @@ public sealed class TestCluster implements AutoCloseable permits TestClusterExte
      * Describes a cluster with one client agent, without starting it.
      *
      * @param servers the number of servers
-     * @param options more flags for {@code registry test-cluster}, such as {@code -clients=2} or
-     *     {@code -config=FILE}
+     * @param options more flags for {@code registry test-cluster}, such as {@code -clients=2} or {@code -config=FILE}
      * @return a cluster that runs the copy of registry in this library, which needs Linux
      */
     public static TestCluster of(int servers, String... options) {
@@ -57,8 +55,8 @@ public sealed class TestCluster implements AutoCloseable permits TestClusterExte
     /**
      * Describes a cluster that another program runs, without starting it.
      *
-     * @param command a command line that runs {@code registry test-cluster} with its standard input
-     *     and output attached, such as {@code docker run -i ...}
+     * @param command a command line that runs {@code registry test-cluster} with its standard input and output
+     *     attached, such as {@code docker run -i ...}
      * @return the cluster
      */
     public static TestCluster ofCommand(String... command) {
@@ -83,12 +81,10 @@ public sealed class TestCluster implements AutoCloseable permits TestClusterExte
     public synchronized TestCluster start() {
         if (running == null) {
             ClusterProcess process =
-                    ClusterProcess.unchecked(
-                            "start the cluster", () -> new ClusterProcess(commandLine.run()));
-            List<Agent> agents =
-                    process.startupLine().get("agents").fields().keySet().stream()
-                            .map(name -> new Agent(process, name))
-                            .toList();
+                    ClusterProcess.unchecked("start the cluster", () -> new ClusterProcess(commandLine.run()));
+            List<Agent> agents = process.startupLine().get("agents").fields().keySet().stream()
+                    .map(name -> new Agent(process, name))
+                    .toList();
             running = new Running(process, agents);
         }
         return this;
@@ -112,8 +108,7 @@ public sealed class TestCluster implements AutoCloseable permits TestClusterExte
         Running current = running;
         if (current == null) {
             throw new IllegalStateException(
-                    "the cluster is not running: call start(), or declare the JUnit extension in a "
-                            + "static field");
+                    "the cluster is not running: call start(), or declare the JUnit extension in a " + "static field");
         }
         return current;
     }
@@ -144,10 +139,8 @@ public sealed class TestCluster implements AutoCloseable permits TestClusterExte
         return agents().stream()
                 .filter(agent -> agent.name().equals(name))
                 .findFirst()
-                .orElseThrow(() ->
-                        new IllegalArgumentException(
-                                "unknown agent \"%s\": expected one of %s"
-                                        .formatted(name, agents())));
+                .orElseThrow(() -> new IllegalArgumentException(
+                        "unknown agent \"%s\": expected one of %s".formatted(name, agents())));
     }
 
     /** {@return the HTTP API for the application: that of c1, or of s1 if there are no clients} */
@@ -163,8 +156,8 @@ public sealed class TestCluster implements AutoCloseable permits TestClusterExte
     // Leadership
 
     /**
-     * {@return the leader, or empty if there is none now} A server counts as the leader only if it
-     * is running and reaches a majority of the servers.
+     * {@return the leader, or empty if there is none now} A server counts as the leader only if it is running and
+     * reaches a majority of the servers.
      */
     public Optional<Agent> leader() {
         String name = running().process().query("cluster").get("leader").text();
@@ -208,8 +201,8 @@ public sealed class TestCluster implements AutoCloseable permits TestClusterExte
     // Faults
 
     /**
-     * Splits the network, replacing any earlier partition. Agents reach only the agents of their
-     * own group, and still respond to their HTTP and DNS clients.
+     * Splits the network, replacing any earlier partition. Agents reach only the agents of their own group, and still
+     * respond to their HTTP and DNS clients.
      *
      * @param groups the groups; the agents that are not listed form one more group
      */
@@ -228,8 +221,8 @@ public sealed class TestCluster implements AutoCloseable permits TestClusterExte
     }
 
     /**
-     * Restarts all servers with empty data directories, and waits until the client agents use the
-     * new cluster. All keys and sessions are lost, and Raft indexes start again from the beginning.
+     * Restarts all servers with empty data directories, and waits until the client agents use the new cluster. All keys
+     * and sessions are lost, and Raft indexes start again from the beginning.
      */
     public void wipeServers() {
         command("wipe-servers", Map.of());
@@ -245,9 +238,9 @@ public sealed class TestCluster implements AutoCloseable permits TestClusterExte
     }
 
     /**
-     * Undoes the previous test. Heals the network, and starts or thaws all agents. Then deletes all
-     * keys, sessions, lock-delays, prepared queries, services, checks and external nodes. ACL
-     * objects are kept, and Raft indexes keep increasing.
+     * Undoes the previous test. Heals the network, and starts or thaws all agents. Then deletes all keys, sessions,
+     * lock-delays, prepared queries, services, checks and external nodes. ACL objects are kept, and Raft indexes keep
+     * increasing.
      */
     public void reset() {
         command("reset", Map.of());
@@ -277,8 +270,7 @@ public sealed class TestCluster implements AutoCloseable permits TestClusterExte
     }
 
     /**
-     * Prints each agent's {@linkplain Agent#log log} since the last {@link #reset}, limited to its
-     * last 100 lines.
+     * Prints each agent's {@linkplain Agent#log log} since the last {@link #reset}, limited to its last 100 lines.
      *
      * @param out the destination, such as {@code System.err}
      */

@@ -11,18 +11,17 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 import org.junit.jupiter.api.extension.TestWatcher;
 
 /**
- * A {@link TestCluster} that JUnit 5 or 6 starts before the first test of a class and closes after
- * the last one. Declare it in a static field:
+ * A {@link TestCluster} that JUnit 5 or 6 starts before the first test of a class and closes after the last one.
+ * Declare it in a static field:
  *
  * <pre>{@code
  * @RegisterExtension static final TestClusterExtension cluster = TestClusterExtension.of(3);
  * }</pre>
  *
- * <p>A test method parameter of type {@link URI} receives the value of {@link #http}. When a test
- * fails, the agents' logs since the last {@link #reset} are printed to standard error.
+ * <p>A test method parameter of type {@link URI} receives the value of {@link #http}. When a test fails, the agents'
+ * logs since the last {@link #reset} are printed to standard error.
  *
- * <p>If you call {@link #start} first, JUnit leaves the cluster running, so that several test
- * classes can share it.
+ * <p>If you call {@link #start} first, JUnit leaves the cluster running, so that several test classes can share it.
  */
 public final class TestClusterExtension extends TestCluster
         implements BeforeAllCallback, AfterAllCallback, ParameterResolver, TestWatcher {

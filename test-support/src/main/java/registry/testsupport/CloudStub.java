@@ -18,9 +18,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The metadata services and instance lists of EC2 and Compute Engine, on one loopback port. It
- * checks credentials, but not signatures. {@code docs/internals/interop.md} describes how it is
- * compared with real clients.
+ * The metadata services and instance lists of EC2 and Compute Engine, on one loopback port. It checks credentials, but
+ * not signatures. {@code docs/internals/interop.md} describes how it is compared with real clients.
  */
 public final class CloudStub implements AutoCloseable {
     /** The text that all credentials contain. */
@@ -30,14 +29,7 @@ public final class CloudStub implements AutoCloseable {
     private static final String ZONES = "/compute/v1/projects/shop/zones";
     private static final String ROLES = "/latest/meta-data/iam/security-credentials/";
     private static final List<String> GCE_FIELDS =
-            List.of(
-                    "items",
-                    "nextPageToken",
-                    "name",
-                    "tags",
-                    "labels",
-                    "networkInterfaces",
-                    "networkIP");
+            List.of("items", "nextPageToken", "name", "tags", "labels", "networkInterfaces", "networkIP");
 
     /** An instance whose role is a network tag, and the value of the tag or label "role". */
     public record Instance(String address, String role, String zone) {}
@@ -76,8 +68,7 @@ public final class CloudStub implements AutoCloseable {
 
     /** Returns an entry for the EC2 instances with a role, which needs the {@link #environment}. */
     public String awsEntry(String role) {
-        return "provider=aws tag_key=role tag_value=%s endpoint=http://%s"
-                .formatted(role, address());
+        return "provider=aws tag_key=role tag_value=%s endpoint=http://%s".formatted(role, address());
     }
 
     /** Returns the variables that direct an agent to this stub and hide the user's AWS key. */
@@ -118,9 +109,7 @@ public final class CloudStub implements AutoCloseable {
     private Response awsMetadata(HttpExchange exchange, String path) {
         String ttlHeader = "X-aws-ec2-metadata-token-ttl-seconds";
         String ttl = header(exchange, ttlHeader);
-        if (path.equals("/latest/api/token")
-                && exchange.getRequestMethod().equals("PUT")
-                && !ttl.isEmpty()) {
+        if (path.equals("/latest/api/token") && exchange.getRequestMethod().equals("PUT") && !ttl.isEmpty()) {
             exchange.getResponseHeaders().add(ttlHeader, ttl);
             return ok("imds" + SECRET);
         }
@@ -130,13 +119,10 @@ public final class CloudStub implements AutoCloseable {
         return switch (path) {
             case "/latest/dynamic/instance-identity/document" -> ok("{\"region\": \"eu-west-1\"}");
             case ROLES -> ok("agent");
-            case ROLES + "agent" ->
-                    ok(
-                            """
+            case ROLES + "agent" -> ok("""
                             {"Code": "Success", "AccessKeyId": "%1$s", "SecretAccessKey": "%1$s",
                              "Token": "%1$s", "Expiration": "2100-01-01T00:00:00Z"}
-                            """
-                                    .formatted(credential));
+                            """.formatted(credential));
             default -> new Response(404, "Not Found");
         };
     }
@@ -145,19 +131,15 @@ public final class CloudStub implements AutoCloseable {
         String authorization = header(exchange, "Authorization");
         if (!authorization.matches(".* Credential=" + credential + "/\\d{8}/eu-west-1/ec2/.*")
                 || !header(exchange, "X-Amz-Security-Token").equals(credential)) {
-            return new Response(
-                    401,
-                    "<Response><Errors><Error><Code>AuthFailure</Code></Error></Errors></Response>");
+            return new Response(401, "<Response><Errors><Error><Code>AuthFailure</Code></Error></Errors></Response>");
         }
         Map<String, String> form =
                 parameters(new String(exchange.getRequestBody().readAllBytes(), UTF_8));
-        List<Instance> selected =
-                instances.stream()
-                        .filter(_ -> "tag:role".equals(form.get("Filter.1.Name")))
-                        .filter(instance -> instance.role().equals(form.get("Filter.1.Value.1")))
-                        .toList();
-        String item =
-                """
+        List<Instance> selected = instances.stream()
+                .filter(_ -> "tag:role".equals(form.get("Filter.1.Name")))
+                .filter(instance -> instance.role().equals(form.get("Filter.1.Value.1")))
+                .toList();
+        String item = """
                 <item><instanceId>i-1</instanceId>
                   <privateIpAddress>%s</privateIpAddress><ipAddress>192.0.2.1</ipAddress>
                   <networkInterfaceSet><item>
@@ -167,17 +149,13 @@ public final class CloudStub implements AutoCloseable {
                 </item>
                 """;
         var page = new Page<>(selected, form.getOrDefault("NextToken", "0"));
-        return ok(
-                """
+        return ok("""
                 <?xml version="1.0" encoding="UTF-8"?>
                 <DescribeInstancesResponse xmlns="http://ec2.amazonaws.com/doc/2016-11-15/">
                   <reservationSet><item><reservationId>r-1</reservationId><instancesSet>%s</instancesSet></item></reservationSet>
                   <nextToken>%s</nextToken>
                 </DescribeInstancesResponse>
-                """
-                        .formatted(
-                                page.join("", instance -> item.formatted(instance.address())),
-                                page.nextToken()));
+                """.formatted(page.join("", instance -> item.formatted(instance.address())), page.nextToken()));
     }
 
     private Response gceMetadata(HttpExchange exchange, String path) {
@@ -187,16 +165,14 @@ public final class CloudStub implements AutoCloseable {
         return switch (path) {
             case "/computeMetadata/v1/project/project-id" -> ok("shop");
             case "/computeMetadata/v1/instance/service-accounts/default/token" ->
-                    ok(
-                            "{\"access_token\": \"%s\", \"expires_in\": 3599, \"token_type\": \"Bearer\"}"
-                                    .formatted(credential));
+                ok("{\"access_token\": \"%s\", \"expires_in\": 3599, \"token_type\": \"Bearer\"}"
+                        .formatted(credential));
             default -> new Response(404, "Not Found");
         };
     }
 
     private Response compute(HttpExchange exchange, String path) {
-        if (!header(exchange, "Authorization").equals("Bearer " + credential)
-                || !path.startsWith(ZONES)) {
+        if (!header(exchange, "Authorization").equals("Bearer " + credential) || !path.startsWith(ZONES)) {
             return new Response(403, "{\"error\": {\"message\": \"Permission denied\"}}");
         }
         Map<String, String> query =
@@ -204,21 +180,16 @@ public final class CloudStub implements AutoCloseable {
         String token = query.getOrDefault("pageToken", "0");
         String fields = query.getOrDefault("fields", "");
         if (path.equals(ZONES)) {
-            String pattern =
-                    query.getOrDefault("filter", "name eq .*").substring("name eq ".length());
-            List<String> zones =
-                    Stream.of("asia-east1-a", "europe-west1-b", "us-east1-b")
-                            .filter(zone -> zone.matches(pattern))
-                            .toList();
+            String pattern = query.getOrDefault("filter", "name eq .*").substring("name eq ".length());
+            List<String> zones = Stream.of("asia-east1-a", "europe-west1-b", "us-east1-b")
+                    .filter(zone -> zone.matches(pattern))
+                    .toList();
             return new Page<>(zones, token).toJson(fields, zone -> "{\"name\": \"" + zone + "\"}");
         }
-        List<Instance> inZone =
-                instances.stream()
-                        .filter(instance ->
-                                path.equals(ZONES + "/" + instance.zone() + "/instances"))
-                        .toList();
-        String item =
-                """
+        List<Instance> inZone = instances.stream()
+                .filter(instance -> path.equals(ZONES + "/" + instance.zone() + "/instances"))
+                .toList();
+        String item = """
                 {"tags": {"items": ["ssh", "%1$s"]}, "labels": {"role": "%1$s"},
                  "networkInterfaces": [{"networkIP": "%2$s"}, {"networkIP": "192.0.2.2"}]}
                 """;
@@ -243,9 +214,7 @@ public final class CloudStub implements AutoCloseable {
 
         /** Hides the fields that a request for a partial response does not name. */
         Response toJson(String fields, Function<T, String> format) {
-            String json =
-                    "{\"items\": [%s], \"nextPageToken\": \"%s\"}"
-                            .formatted(join(",", format), nextToken());
+            String json = "{\"items\": [%s], \"nextPageToken\": \"%s\"}".formatted(join(",", format), nextToken());
             List<String> selected = List.of(fields.split("[,/()]"));
             for (String field : GCE_FIELDS) {
                 if (!fields.isEmpty() && !selected.contains(field)) {

@@ -17,8 +17,8 @@ import org.junit.platform.launcher.TestExecutionListener;
 import org.junit.platform.launcher.TestIdentifier;
 
 /**
- * Appends the CPU time of each test class to {@code cpu.txt} in the directory that the system
- * property {@code registry.reports} specifies. The time includes all descendants of this JVM.
+ * Appends the CPU time of each test class to {@code cpu.txt} in the directory that the system property
+ * {@code registry.reports} specifies. The time includes all descendants of this JVM.
  */
 public final class CpuTimeListener implements TestExecutionListener {
     private static final double TICKS_PER_SECOND = 100;

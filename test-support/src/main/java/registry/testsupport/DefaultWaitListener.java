@@ -5,8 +5,8 @@ import org.junit.platform.launcher.LauncherSession;
 import org.junit.platform.launcher.LauncherSessionListener;
 
 /**
- * Makes {@link Waits#WAIT_TIMEOUT} the default of Awaitility. JUnit finds this listener on the
- * class path, so it applies under Maven, in an IDE and under any other launcher.
+ * Makes {@link Waits#WAIT_TIMEOUT} the default of Awaitility. JUnit finds this listener on the class path, so it
+ * applies under Maven, in an IDE and under any other launcher.
  */
 public final class DefaultWaitListener implements LauncherSessionListener {
     @Override

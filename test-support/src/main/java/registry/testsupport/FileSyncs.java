@@ -11,8 +11,8 @@ import jdk.jfr.consumer.RecordedEvent;
 import jdk.jfr.consumer.RecordingFile;
 
 /**
- * Observes with JDK Flight Recorder which files this JVM writes, and which files and directories it
- * syncs with {@code FileChannel.force}. Native code, such as RocksDB, is not observed.
+ * Observes with JDK Flight Recorder which files this JVM writes, and which files and directories it syncs with
+ * {@code FileChannel.force}. Native code, such as RocksDB, is not observed.
  */
 public final class FileSyncs {
     private static final String WRITE_EVENT = "jdk.FileWrite";
@@ -29,9 +29,8 @@ public final class FileSyncs {
      * Runs an action, and returns the writes and syncs that any thread performed meanwhile.
      *
      * @param root the absolute path of the directory to observe
-     * @return the operations in order, such as {@code "write a/file"} and {@code "sync a"}. Paths
-     *     are relative to the root, which itself is {@code "."}. Consecutive writes to a file count
-     *     as one.
+     * @return the operations in order, such as {@code "write a/file"} and {@code "sync a"}. Paths are relative to the
+     *     root, which itself is {@code "."}. Consecutive writes to a file count as one.
      */
     public static List<String> during(Path root, Action action) throws Exception {
         var operations = new ArrayList<String>();
@@ -67,9 +66,8 @@ public final class FileSyncs {
         try {
             recording.dump(dump);
             return RecordingFile.readAllEvents(dump).stream()
-                    .filter(event ->
-                            List.of(WRITE_EVENT, SYNC_EVENT)
-                                    .contains(event.getEventType().getName()))
+                    .filter(event -> List.of(WRITE_EVENT, SYNC_EVENT)
+                            .contains(event.getEventType().getName()))
                     .sorted(Comparator.comparing(RecordedEvent::getStartTime))
                     .toList();
         } finally {

@@ -10,13 +10,11 @@ import java.util.stream.Stream;
 /**
  * The ACL policies with which the permission tables test a request.
  *
- * <p>A <em>need</em> is a permission in the form {@code RESOURCE:NAME:ACCESS}, such as {@code
- * key:app/a:write}, {@code key_prefix:app/:write} or {@code operator::read}. A comma joins
- * permissions of which any one is enough.
+ * <p>A <em>need</em> is a permission in the form {@code RESOURCE:NAME:ACCESS}, such as {@code key:app/a:write},
+ * {@code key_prefix:app/:write} or {@code operator::read}. A comma joins permissions of which any one is enough.
  */
 public final class PermissionProbes {
-    private static final List<String> NAMED =
-            List.of("agent", "event", "key", "node", "query", "service", "session");
+    private static final List<String> NAMED = List.of("agent", "event", "key", "node", "query", "service", "session");
     private static final List<String> UNNAMED = List.of("acl", "keyring", "operator");
 
     /** The rules that grant every permission. */
@@ -40,10 +38,9 @@ public final class PermissionProbes {
 
         /** Returns each lower access level on the name and, for a prefix, on parts of it. */
         List<Grant> restrictions() {
-            List<String> levels =
-                    resource.startsWith("key") && !resource.equals("keyring")
-                            ? List.of("deny", "read", "list", "write")
-                            : List.of("deny", "read", "write");
+            List<String> levels = resource.startsWith("key") && !resource.equals("keyring")
+                    ? List.of("deny", "read", "list", "write")
+                    : List.of("deny", "read", "write");
             var all = new ArrayList<Grant>();
             for (String lower : levels.subList(0, levels.indexOf(access))) {
                 all.add(new Grant(resource, name, lower));
@@ -60,19 +57,16 @@ public final class PermissionProbes {
     public static List<String> sufficient(List<String> needs) {
         List<String> policies = List.of("");
         for (String need : needs) {
-            policies =
-                    policies.stream()
-                            .flatMap(rules ->
-                                    Grant.alternatives(need).stream()
-                                            .map(grant -> rules + grant.rule()))
-                            .toList();
+            policies = policies.stream()
+                    .flatMap(rules -> Grant.alternatives(need).stream().map(grant -> rules + grant.rule()))
+                    .toList();
         }
         return policies;
     }
 
     /**
-     * Returns policies that fall short of one need and grant everything else, so that no other
-     * check can hide a missing one. The keys are the restricting rules, for failure messages.
+     * Returns policies that fall short of one need and grant everything else, so that no other check can hide a missing
+     * one. The keys are the restricting rules, for failure messages.
      */
     public static Map<String, String> insufficient(List<String> needs) {
         var policies = new LinkedHashMap<String, String>();
@@ -80,13 +74,11 @@ public final class PermissionProbes {
             List<Grant> alternatives = Grant.alternatives(need);
             for (Grant tested : alternatives) {
                 for (Grant restriction : tested.restrictions()) {
-                    List<Grant> restrictions =
-                            alternatives.stream()
-                                    .map(each ->
-                                            each.equals(tested)
-                                                    ? restriction
-                                                    : each.restrictions().getFirst())
-                                    .toList();
+                    List<Grant> restrictions = alternatives.stream()
+                            .map(each -> each.equals(tested)
+                                    ? restriction
+                                    : each.restrictions().getFirst())
+                            .toList();
                     policies.put(rules(restrictions.stream()).strip(), allExcept(restrictions));
                 }
             }
@@ -95,14 +87,11 @@ public final class PermissionProbes {
     }
 
     private static String allExcept(List<Grant> restrictions) {
-        Stream<Grant> others =
-                Stream.concat(NAMED.stream().map(each -> each + "_prefix"), UNNAMED.stream())
-                        .filter(resource ->
-                                restrictions.stream()
-                                        .noneMatch(each ->
-                                                each.resource().equals(resource)
-                                                        && each.name().isEmpty()))
-                        .map(resource -> new Grant(resource, "", "write"));
+        Stream<Grant> others = Stream.concat(NAMED.stream().map(each -> each + "_prefix"), UNNAMED.stream())
+                .filter(resource -> restrictions.stream()
+                        .noneMatch(each ->
+                                each.resource().equals(resource) && each.name().isEmpty()))
+                .map(resource -> new Grant(resource, "", "write"));
         return rules(Stream.concat(others, restrictions.stream()));
     }
 

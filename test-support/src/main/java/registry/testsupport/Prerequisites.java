@@ -10,8 +10,7 @@ import org.junit.platform.commons.support.AnnotationSupport;
 import org.opentest4j.TestAbortedException;
 
 /**
- * Checks that skip a test if the host lacks a program or a privilege. With {@code CI=true}, they
- * fail the test instead.
+ * Checks that skip a test if the host lacks a program or a privilege. With {@code CI=true}, they fail the test instead.
  */
 public final class Prerequisites {
     private Prerequisites() {}
@@ -33,10 +32,8 @@ public final class Prerequisites {
     /** Requires each program, which is a command on the {@code PATH} or an absolute path. */
     public static void requirePrograms(String... programs) {
         for (String program : programs) {
-            boolean installed =
-                    Stream.of(System.getenv("PATH").split(":", -1))
-                            .anyMatch(directory ->
-                                    Files.isExecutable(Path.of(directory).resolve(program)));
+            boolean installed = Stream.of(System.getenv("PATH").split(":", -1))
+                    .anyMatch(directory -> Files.isExecutable(Path.of(directory).resolve(program)));
             require(installed, program + " is not installed; see dev/install/test-programs.sh");
         }
     }

@@ -7,8 +7,8 @@ import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
- * A JUnit extension that speeds up tests that use Awaitility. It replaces the fixed poll interval
- * of 100 ms with an exponential backoff from 1 ms to 100 ms.
+ * A JUnit extension that speeds up tests that use Awaitility. It replaces the fixed poll interval of 100 ms with an
+ * exponential backoff from 1 ms to 100 ms.
  */
 public final class QuickPolls implements BeforeAllCallback {
     private static final Duration INITIAL_INTERVAL = Duration.ofMillis(1);
@@ -16,8 +16,7 @@ public final class QuickPolls implements BeforeAllCallback {
 
     @Override
     public void beforeAll(ExtensionContext context) {
-        Awaitility.setDefaultPollInterval(
-                IterativePollInterval.iterative(QuickPolls::nextInterval, INITIAL_INTERVAL));
+        Awaitility.setDefaultPollInterval(IterativePollInterval.iterative(QuickPolls::nextInterval, INITIAL_INTERVAL));
     }
 
     private static Duration nextInterval(Duration last) {

@@ -13,8 +13,8 @@ public final class Waits {
     public static final int WAIT_MILLIS = WAIT_SECONDS * 1000;
 
     /**
-     * The timeout for something that must eventually happen. It is long enough for a busy host, and
-     * it is the default of {@link Awaitility#await()}.
+     * The timeout for something that must eventually happen. It is long enough for a busy host, and it is the default
+     * of {@link Awaitility#await()}.
      */
     public static final Duration WAIT_TIMEOUT = Duration.ofSeconds(WAIT_SECONDS);
 
@@ -22,9 +22,8 @@ public final class Waits {
     public static final int WAKEUP_SECONDS = 25;
 
     /**
-     * The timeout for a reaction to an event, if a periodic task, a retry or an expiring query
-     * would also produce the expected result. These fallbacks take at least 30 seconds, so they
-     * cannot make the test pass.
+     * The timeout for a reaction to an event, if a periodic task, a retry or an expiring query would also produce the
+     * expected result. These fallbacks take at least 30 seconds, so they cannot make the test pass.
      */
     public static final Duration WAKEUP_TIMEOUT = Duration.ofSeconds(WAKEUP_SECONDS);
 

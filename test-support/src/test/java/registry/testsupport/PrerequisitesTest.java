@@ -19,22 +19,17 @@ import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
 @Tag("verify")
 final class PrerequisitesTest {
     @ParameterizedTest
-    @CsvSource({
-        "true, true, passed=2 failed=0",
-        "false, '', passed=0 failed=0",
-        "false, true, passed=0 failed=2"
-    })
-    void missingProgramSkipsTestExceptInCi(
-            boolean installed, String ci, String expected, @TempDir Path bin) throws IOException {
+    @CsvSource({"true, true, passed=2 failed=0", "false, '', passed=0 failed=0", "false, true, passed=0 failed=2"})
+    void missingProgramSkipsTestExceptInCi(boolean installed, String ci, String expected, @TempDir Path bin)
+            throws IOException {
         if (installed) {
             Files.createSymbolicLink(bin.resolve("sh"), Path.of("/bin/sh"));
         }
-        var builder =
-                new ProcessBuilder(
-                        System.getProperty("java.home") + "/bin/java",
-                        "-cp",
-                        System.getProperty("java.class.path"),
-                        Example.class.getName());
+        var builder = new ProcessBuilder(
+                System.getProperty("java.home") + "/bin/java",
+                "-cp",
+                System.getProperty("java.class.path"),
+                Example.class.getName());
         builder.environment().put("PATH", bin.toString());
         builder.environment().put("CI", ci);
 
@@ -56,13 +51,10 @@ final class PrerequisitesTest {
 
         public static void main(String[] args) {
             var listener = new SummaryGeneratingListener();
-            var request =
-                    LauncherDiscoveryRequestBuilder.request().selectors(selectClass(Example.class));
+            var request = LauncherDiscoveryRequestBuilder.request().selectors(selectClass(Example.class));
             LauncherFactory.create().execute(request.build(), listener);
             var summary = listener.getSummary();
-            System.out.printf(
-                    "passed=%d failed=%d%n",
-                    summary.getTestsSucceededCount(), summary.getTestsFailedCount());
+            System.out.printf("passed=%d failed=%d%n", summary.getTestsSucceededCount(), summary.getTestsFailedCount());
         }
     }
 }

@@ -7,9 +7,8 @@ public final class GoBool {
     private GoBool() {}
 
     /**
-     * Parses {@code 1}, {@code t}, {@code T}, {@code true}, {@code True} and {@code TRUE} as true,
-     * and {@code 0}, {@code f}, {@code F}, {@code false}, {@code False} and {@code FALSE} as false.
-     * Returns null for any other string.
+     * Parses {@code 1}, {@code t}, {@code T}, {@code true}, {@code True} and {@code TRUE} as true, and {@code 0},
+     * {@code f}, {@code F}, {@code false}, {@code False} and {@code FALSE} as false. Returns null for any other string.
      */
     public static @Nullable Boolean parse(String text) {
         return switch (text) {

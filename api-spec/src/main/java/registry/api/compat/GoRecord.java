@@ -17,29 +17,26 @@ import registry.api.json.ConsulNamingStrategy;
 import registry.api.json.Json;
 
 /**
- * The reflection metadata that {@link RequestBodyDecoder} needs to instantiate a record. It is
- * derived from the same annotations that {@link Json} uses.
+ * The reflection metadata that {@link RequestBodyDecoder} needs to instantiate a record. It is derived from the same
+ * annotations that {@link Json} uses.
  */
 record GoRecord(Constructor<?> constructor, List<Component> parts) {
     /** The cached description of each record class. */
-    static final ClassValue<GoRecord> BY_CLASS =
-            new ClassValue<>() {
-                @Override
-                protected GoRecord computeValue(Class<?> type) {
-                    return describe(type);
-                }
-            };
+    static final ClassValue<GoRecord> BY_CLASS = new ClassValue<>() {
+        @Override
+        protected GoRecord computeValue(Class<?> type) {
+            return describe(type);
+        }
+    };
 
     /**
      * A component of the record.
      *
      * @param name the JSON field name
-     * @param spellings the name and its aliases, normalized by {@link
-     *     RequestBodyDecoder#normalizeName}
+     * @param spellings the name and its aliases, normalized by {@link RequestBodyDecoder#normalizeName}
      * @param unwrapped whether the component's fields appear directly in the enclosing JSON object
-     * @param inherited the additional fields that this component collects. These are the components
-     *     of the record types named in its {@link InheritsFields} annotation. The list is empty if
-     *     there is no such annotation.
+     * @param inherited the additional fields that this component collects. These are the components of the record types
+     *     named in its {@link InheritsFields} annotation. The list is empty if there is no such annotation.
      * @param defaultValue the value to use if the field is missing
      */
     record Component(
@@ -57,13 +54,13 @@ record GoRecord(Constructor<?> constructor, List<Component> parts) {
 
     private static GoRecord describe(Class<?> type) {
         RecordComponent[] components = type.getRecordComponents();
-        Class<?>[] types =
-                Stream.of(components).map(RecordComponent::getType).toArray(Class<?>[]::new);
+        Class<?>[] types = Stream.of(components).map(RecordComponent::getType).toArray(Class<?>[]::new);
         try {
             Constructor<?> constructor = type.getDeclaredConstructor(types);
             constructor.setAccessible(true);
             return new GoRecord(
-                    constructor, Stream.of(components).map(GoRecord::describeComponent).toList());
+                    constructor,
+                    Stream.of(components).map(GoRecord::describeComponent).toList());
         } catch (NoSuchMethodException e) {
             throw new IllegalArgumentException(e);
         }
@@ -79,19 +76,13 @@ record GoRecord(Constructor<?> constructor, List<Component> parts) {
         boolean nullable = component.getAnnotatedType().isAnnotationPresent(Nullable.class);
         boolean unwrapped = accessor.isAnnotationPresent(JsonUnwrapped.class);
         var records = accessor.getAnnotation(InheritsFields.class);
-        List<Component> inherited =
-                Stream.of(records == null ? new Class<?>[0] : records.value())
-                        .flatMap(each -> BY_CLASS.get(each).parts().stream())
-                        .toList();
-        JsonNode json =
-                Json.tree(
-                        (defaultJson.isEmpty() ? "null" : defaultJson)
-                                .getBytes(StandardCharsets.UTF_8));
+        List<Component> inherited = Stream.of(records == null ? new Class<?>[0] : records.value())
+                .flatMap(each -> BY_CLASS.get(each).parts().stream())
+                .toList();
+        JsonNode json = Json.tree((defaultJson.isEmpty() ? "null" : defaultJson).getBytes(StandardCharsets.UTF_8));
         return new Component(
                 name,
-                Stream.concat(
-                                Stream.of(name),
-                                alias == null ? Stream.of() : Stream.of(alias.value()))
+                Stream.concat(Stream.of(name), alias == null ? Stream.of() : Stream.of(alias.value()))
                         .map(RequestBodyDecoder::normalizeName)
                         .toList(),
                 type,

@@ -13,11 +13,11 @@ import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 
 /**
- * A JSON value in a request body, with methods that convert it to Java types by the rules of Go's
- * JSON decoder. JSON null converts to the zero value of the target type.
+ * A JSON value in a request body, with methods that convert it to Java types by the rules of Go's JSON decoder. JSON
+ * null converts to the zero value of the target type.
  *
- * @param path the path of the field for error messages, such as {@code Service.Weights}. List
- *     elements share the path of their list. The path of the body itself is empty.
+ * @param path the path of the field for error messages, such as {@code Service.Weights}. List elements share the path
+ *     of their list. The path of the body itself is empty.
  */
 record GoValue(String path, JsonNode json) {
     private static final int MAX_QUOTED_LENGTH = 100;
@@ -28,26 +28,23 @@ record GoValue(String path, JsonNode json) {
     }
 
     /**
-     * Returns whether the value is a Go zero value, or an object whose fields are all unset. Go
-     * clients send such values for fields that they have not set.
+     * Returns whether the value is a Go zero value, or an object whose fields are all unset. Go clients send such
+     * values for fields that they have not set.
      */
     boolean isUnset() {
         return isUnset(json);
     }
 
     private static boolean isUnset(JsonNode value) {
-        return Json.isZero(value)
-                || (value.isObject() && value.valueStream().allMatch(GoValue::isUnset));
+        return Json.isZero(value) || (value.isObject() && value.valueStream().allMatch(GoValue::isUnset));
     }
 
     /**
      * Converts the value to the given Java type.
      *
-     * @param type {@code int}, {@code long}, {@code double}, {@code Double}, {@code boolean},
-     *     {@code String}, {@code byte[]}, {@code Duration}, {@code JsonNode}, a record, or a {@code
-     *     List} or {@code SortedMap} of these
-     * @throws ApiException with {@code BAD_REQUEST} if the value cannot be converted to {@code
-     *     type}
+     * @param type {@code int}, {@code long}, {@code double}, {@code Double}, {@code boolean}, {@code String},
+     *     {@code byte[]}, {@code Duration}, {@code JsonNode}, a record, or a {@code List} or {@code SortedMap} of these
+     * @throws ApiException with {@code BAD_REQUEST} if the value cannot be converted to {@code type}
      */
     Object as(Type type) {
         if (type instanceof ParameterizedType generic) {
@@ -61,8 +58,8 @@ record GoValue(String path, JsonNode json) {
         return switch (plain.getSimpleName()) {
             case "String" -> expect("a string", json.isTextual()).asText("");
             case "int" ->
-                    expect("an integer", json.isIntegralNumber() && json.canConvertToInt())
-                            .intValue();
+                expect("an integer", json.isIntegralNumber() && json.canConvertToInt())
+                        .intValue();
             case "long" -> expect("a non-negative integer", isUnsigned()).longValue();
             case "double", "Double" -> expect("a number", isFinite()).doubleValue();
             case "boolean" -> expect("true or false", json.isBoolean()).booleanValue();
@@ -106,8 +103,8 @@ record GoValue(String path, JsonNode json) {
     }
 
     /**
-     * Converts a JSON array to a list whose elements have the given type. Null elements are skipped
-     * if that type is a record.
+     * Converts a JSON array to a list whose elements have the given type. Null elements are skipped if that type is a
+     * record.
      */
     List<?> list(Type type) {
         boolean isRecord = type instanceof Class<?> plain && plain.isRecord();
@@ -121,8 +118,7 @@ record GoValue(String path, JsonNode json) {
     private SortedMap<String, Object> map(Type type) {
         var entries = new TreeMap<String, Object>();
         object().properties()
-                .forEach(entry ->
-                        entries.put(entry.getKey(), new GoValue(path, entry.getValue()).as(type)));
+                .forEach(entry -> entries.put(entry.getKey(), new GoValue(path, entry.getValue()).as(type)));
         return Collections.unmodifiableSortedMap(entries);
     }
 
@@ -142,13 +138,10 @@ record GoValue(String path, JsonNode json) {
             return json;
         }
         String text = json.toString();
-        throw RequestBodyDecoder.decodeError(
-                "%s: expected %s, not %s"
-                        .formatted(
-                                path.isEmpty() ? "body" : path,
-                                type,
-                                text.length() > MAX_QUOTED_LENGTH
-                                        ? text.substring(0, MAX_QUOTED_LENGTH) + "…"
-                                        : text));
+        throw RequestBodyDecoder.decodeError("%s: expected %s, not %s"
+                .formatted(
+                        path.isEmpty() ? "body" : path,
+                        type,
+                        text.length() > MAX_QUOTED_LENGTH ? text.substring(0, MAX_QUOTED_LENGTH) + "…" : text));
     }
 }

@@ -6,9 +6,9 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * Marks a map component that collects additional JSON fields. The enclosing record accepts its own
- * fields and also the fields of every record type listed in {@code value}. The decoder stores the
- * additional fields in the map as raw JSON, keyed by field name.
+ * Marks a map component that collects additional JSON fields. The enclosing record accepts its own fields and also the
+ * fields of every record type listed in {@code value}. The decoder stores the additional fields in the map as raw JSON,
+ * keyed by field name.
  */
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.METHOD)

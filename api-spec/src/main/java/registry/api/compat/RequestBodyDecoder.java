@@ -24,48 +24,44 @@ import registry.api.json.IgnoresUnknownFields;
 import registry.api.json.Json;
 
 /**
- * Decodes a JSON request body as Consul 1.9.8 decodes it into a Go struct. Field names are matched
- * regardless of case and underscores. A field whose value is null is read as if it were missing,
- * but {@code has} still reports it. Unknown fields are rejected by default. Decoding errors have
- * status 400, and their messages start with {@code Request decode failed:}.
+ * Decodes a JSON request body as Consul 1.9.8 decodes it into a Go struct. Field names are matched regardless of case
+ * and underscores. A field whose value is null is read as if it were missing, but {@code has} still reports it. Unknown
+ * fields are rejected by default. Decoding errors have status 400, and their messages start with {@code Request decode
+ * failed:}.
  */
 public final class RequestBodyDecoder {
     private static final String ERROR_PREFIX = "Request decode failed: ";
 
     /**
-     * The maximum number of JSON tokens in a body. The limit bounds memory use, because each token
-     * can cause the allocation of an object with dozens of fields. Legitimate requests stay far
-     * below it.
+     * The maximum number of JSON tokens in a body. The limit bounds memory use, because each token can cause the
+     * allocation of an object with dozens of fields. Legitimate requests stay far below it.
      */
     private static final int MAX_TOKENS = 1 << 16;
 
     private static final JsonFactory FACTORY = factory();
 
     /**
-     * The values that count as empty. A nullable record component is set to null if its field has
-     * one of these values.
+     * The values that count as empty. A nullable record component is set to null if its field has one of these values.
      */
     private static final Set<Object> EMPTY_VALUES =
             Set.of("", Duration.ZERO, Json.mapper().createObjectNode());
 
     /**
-     * The fields of unsupported Consul features. Current Consul clients may send these fields even
-     * if they do not use the features. Such a field is therefore accepted if it is unset or has the
-     * value {@code default}.
+     * The fields of unsupported Consul features. Current Consul clients may send these fields even if they do not use
+     * the features. Such a field is therefore accepted if it is unset or has the value {@code default}.
      */
-    private static final Set<String> UNSUPPORTED =
-            Set.of(
-                    "namespace",
-                    "partition",
-                    "peername",
-                    "ports",
-                    "osservice",
-                    "exposedport",
-                    "sessionname",
-                    "proxyhttp",
-                    "proxygrpc",
-                    "peer",
-                    "samenessgroup");
+    private static final Set<String> UNSUPPORTED = Set.of(
+            "namespace",
+            "partition",
+            "peername",
+            "ports",
+            "osservice",
+            "exposedport",
+            "sessionname",
+            "proxyhttp",
+            "proxygrpc",
+            "peer",
+            "samenessgroup");
 
     /** The fields that have not been read yet, by normalized name. */
     private final Map<String, GoValue> unread = new LinkedHashMap<>();
@@ -74,10 +70,8 @@ public final class RequestBodyDecoder {
         String path = object.path().isEmpty() ? "" : object.path() + ".";
         object.object()
                 .properties()
-                .forEach(entry ->
-                        unread.put(
-                                normalizeName(entry.getKey()),
-                                new GoValue(path + entry.getKey(), entry.getValue())));
+                .forEach(entry -> unread.put(
+                        normalizeName(entry.getKey()), new GoValue(path + entry.getKey(), entry.getValue())));
     }
 
     /** Normalizes a field name, so that {@code ServiceID} and {@code service_id} are equivalent. */
@@ -90,20 +84,21 @@ public final class RequestBodyDecoder {
     }
 
     /**
-     * Replaces the prefix of a decoding error, for an endpoint where Consul has another one.
-     * Returns any other error unchanged.
+     * Replaces the prefix of a decoding error, for an endpoint where Consul has another one. Returns any other error
+     * unchanged.
      */
     public static ApiException withErrorPrefix(String prefix, ApiException error) {
         return error.text().startsWith(ERROR_PREFIX)
-                ? new ApiException(
-                        error.kind(), prefix + error.text().substring(ERROR_PREFIX.length()), error)
+                ? new ApiException(error.kind(), prefix + error.text().substring(ERROR_PREFIX.length()), error)
                 : error;
     }
 
     private static JsonFactory factory() {
         JsonFactory limited = Json.mapper().getFactory().copy();
-        return limited.setStreamReadConstraints(
-                limited.streamReadConstraints().rebuild().maxTokenCount(MAX_TOKENS).build());
+        return limited.setStreamReadConstraints(limited.streamReadConstraints()
+                .rebuild()
+                .maxTokenCount(MAX_TOKENS)
+                .build());
     }
 
     private static GoValue parse(byte[] json) {
@@ -128,9 +123,8 @@ public final class RequestBodyDecoder {
     }
 
     /**
-     * Parses a JSON object and passes a decoder for its fields to {@code reader}. Returns the
-     * result of {@code reader}. Any field that {@code reader} neither reads nor ignores counts as
-     * unknown.
+     * Parses a JSON object and passes a decoder for its fields to {@code reader}. Returns the result of {@code reader}.
+     * Any field that {@code reader} neither reads nor ignores counts as unknown.
      *
      * @throws ApiException with {@code BAD_REQUEST} if the JSON is invalid or has an unknown field
      */
@@ -146,11 +140,10 @@ public final class RequestBodyDecoder {
     }
 
     /**
-     * Reads the body of an internal RPC, which an agent wrote with {@link Json#write}. Any peer can
-     * send an RPC, so the limits for HTTP request bodies also apply here.
+     * Reads the body of an internal RPC, which an agent wrote with {@link Json#write}. Any peer can send an RPC, so the
+     * limits for HTTP request bodies also apply here.
      *
-     * @throws ApiException with {@code BAD_REQUEST} if the body is not a valid object of the given
-     *     type
+     * @throws ApiException with {@code BAD_REQUEST} if the body is not a valid object of the given type
      */
     public static <T> T readInternal(byte[] json, Class<T> type) {
         try (JsonParser parser = FACTORY.createParser(json)) {
@@ -164,10 +157,7 @@ public final class RequestBodyDecoder {
         }
     }
 
-    /**
-     * Reads an object as {@link #read(byte[], Function)} does, but treats an empty body as an empty
-     * object.
-     */
+    /** Reads an object as {@link #read(byte[], Function)} does, but treats an empty body as an empty object. */
     public static <T> T readOptional(byte[] json, Function<RequestBodyDecoder, T> reader) {
         return read(json.length == 0 ? new byte[] {'{', '}'} : json, reader);
     }
@@ -175,8 +165,7 @@ public final class RequestBodyDecoder {
     /**
      * Reads an array of objects. A null element is treated as an empty object.
      *
-     * @param sizeCheck receives the number of elements before they are read, and may throw to
-     *     reject the request
+     * @param sizeCheck receives the number of elements before they are read, and may throw to reject the request
      */
     public static <T> List<T> readList(byte[] json, Class<T> type, IntConsumer sizeCheck) {
         GoValue list = parse(json);
@@ -188,8 +177,7 @@ public final class RequestBodyDecoder {
     }
 
     /**
-     * Rejects the request if the array in the field {@code name} has more than {@code maxSize}
-     * elements.
+     * Rejects the request if the array in the field {@code name} has more than {@code maxSize} elements.
      *
      * @param message the error message
      */
@@ -200,18 +188,15 @@ public final class RequestBodyDecoder {
         }
     }
 
-    /**
-     * Returns whether the object has an unread field with this name. A field whose value is null
-     * counts as present.
-     */
+    /** Returns whether the object has an unread field with this name. A field whose value is null counts as present. */
     public boolean has(String name) {
         return unread.containsKey(normalizeName(name));
     }
 
     /**
-     * Decodes a record by reading one field for each of its components. Components of type {@code
-     * Instant} are always null, because timestamps in a request are ignored. Any other component
-     * can be null only if it is {@code @Nullable}.
+     * Decodes a record by reading one field for each of its components. Components of type {@code Instant} are always
+     * null, because timestamps in a request are ignored. Any other component can be null only if it is
+     * {@code @Nullable}.
      */
     public <T> T record(Class<T> type) {
         GoRecord description = GoRecord.BY_CLASS.get(type);
@@ -242,22 +227,16 @@ public final class RequestBodyDecoder {
         }
         if (part.nullable()) {
             Object read = value == null ? "" : value.as(part.type());
-            return EMPTY_VALUES.contains(read)
-                            || (read instanceof byte[] bytes && bytes.length == 0)
-                    ? null
-                    : read;
+            return EMPTY_VALUES.contains(read) || (read instanceof byte[] bytes && bytes.length == 0) ? null : read;
         }
         // Go clients encode an unset struct as an object in which every field has its zero value.
         // Treat such an object as a missing field.
-        return value == null || (part.isRecord() && value.isUnset())
-                ? part.defaultValue()
-                : value.as(part.type());
+        return value == null || (part.isRecord() && value.isUnset()) ? part.defaultValue() : value.as(part.type());
     }
 
     /**
-     * Reads the JSON field for each of the given record components, and verifies that the value can
-     * be converted to the component's type. Returns the unconverted JSON values, keyed by field
-     * name.
+     * Reads the JSON field for each of the given record components, and verifies that the value can be converted to the
+     * component's type. Returns the unconverted JSON values, keyed by field name.
      */
     private Map<String, JsonNode> rawFields(List<GoRecord.Component> parts) {
         var fields = new HashMap<String, JsonNode>();
@@ -302,8 +281,8 @@ public final class RequestBodyDecoder {
     }
 
     /**
-     * Reads a field that has several accepted spellings, and marks all the spellings as read.
-     * Returns the first value that is not JSON null, or null if there is none.
+     * Reads a field that has several accepted spellings, and marks all the spellings as read. Returns the first value
+     * that is not JSON null, or null if there is none.
      */
     private @Nullable GoValue take(List<String> spellings) {
         GoValue found = null;
@@ -322,11 +301,10 @@ public final class RequestBodyDecoder {
                 throw decodeError("json: unknown field \"" + field.name() + "\"");
             }
             if (!field.isUnset() && !field.json().asText().equals("default")) {
-                throw decodeError(
-                        field.name()
-                                + " is set to "
-                                + field.json()
-                                + ", but this field is not supported; remove the field");
+                throw decodeError(field.name()
+                        + " is set to "
+                        + field.json()
+                        + ", but this field is not supported; remove the field");
             }
         });
     }

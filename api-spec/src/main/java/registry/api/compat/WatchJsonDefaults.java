@@ -6,28 +6,27 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 
 /**
- * Converts API responses to the JSON that Consul's watches pass to their handlers, in which unset
- * fields have Go's zero values. The shapes were recorded from Consul 1.9.8.
+ * Converts API responses to the JSON that Consul's watches pass to their handlers, in which unset fields have Go's zero
+ * values. The shapes were recorded from Consul 1.9.8.
  */
 public final class WatchJsonDefaults {
-    private static final ObjectNode DEFINITION =
-            JsonNodeFactory.instance
-                    .objectNode()
-                    .put("Interval", "0s")
-                    .put("Timeout", "0s")
-                    .put("DeregisterCriticalServiceAfter", "0s")
-                    .put("HTTP", "")
-                    .putNull("Header")
-                    .put("Method", "")
-                    .put("Body", "")
-                    .put("TLSSkipVerify", false)
-                    .put("TCP", "");
+    private static final ObjectNode DEFINITION = JsonNodeFactory.instance
+            .objectNode()
+            .put("Interval", "0s")
+            .put("Timeout", "0s")
+            .put("DeregisterCriticalServiceAfter", "0s")
+            .put("HTTP", "")
+            .putNull("Header")
+            .put("Method", "")
+            .put("Body", "")
+            .put("TLSSkipVerify", false)
+            .put("TCP", "");
 
     private WatchJsonDefaults() {}
 
     /**
-     * Returns a copy of a key-value pair. If the pair has no {@code Session} field, the copy has
-     * that field with an empty string.
+     * Returns a copy of a key-value pair. If the pair has no {@code Session} field, the copy has that field with an
+     * empty string.
      */
     public static JsonNode pair(JsonNode pair) {
         ObjectNode shaped = pair.deepCopy();
@@ -41,8 +40,7 @@ public final class WatchJsonDefaults {
     }
 
     /**
-     * Fills in the missing fields of each check definition in a list of service entries. The list
-     * is modified in place.
+     * Fills in the missing fields of each check definition in a list of service entries. The list is modified in place.
      */
     public static JsonNode entries(JsonNode entries) {
         entries.forEach(entry -> checks(entry.path("Checks")));
@@ -50,8 +48,8 @@ public final class WatchJsonDefaults {
     }
 
     /**
-     * Adds default values for the fields that are missing from each check's {@code Definition}.
-     * Modifies the list in place and returns it.
+     * Adds default values for the fields that are missing from each check's {@code Definition}. Modifies the list in
+     * place and returns it.
      */
     public static JsonNode checks(JsonNode checks) {
         for (JsonNode check : checks) {

@@ -8,40 +8,38 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Parses and formats durations in Go's syntax, which Consul uses in its configuration and API:
- * {@code "10s"}, {@code "1m30s"}, {@code "1.5h"}, {@code "-5ms"} or {@code "0"}. The units are ns,
- * us (µs), ms, s, m and h. See pkg.go.dev/time#ParseDuration.
+ * Parses and formats durations in Go's syntax, which Consul uses in its configuration and API: {@code "10s"},
+ * {@code "1m30s"}, {@code "1.5h"}, {@code "-5ms"} or {@code "0"}. The units are ns, us (µs), ms, s, m and h. See
+ * pkg.go.dev/time#ParseDuration.
  */
 public final class GoDuration {
-    private static final Map<String, Long> UNITS =
-            Map.of(
-                    "ns",
-                    1L,
-                    "us",
-                    1_000L,
-                    "µs",
-                    1_000L,
-                    "μs",
-                    1_000L,
-                    "ms",
-                    1_000_000L,
-                    "s",
-                    1_000_000_000L,
-                    "m",
-                    60_000_000_000L,
-                    "h",
-                    3_600_000_000_000L);
+    private static final Map<String, Long> UNITS = Map.of(
+            "ns",
+            1L,
+            "us",
+            1_000L,
+            "µs",
+            1_000L,
+            "μs",
+            1_000L,
+            "ms",
+            1_000_000L,
+            "s",
+            1_000_000_000L,
+            "m",
+            60_000_000_000L,
+            "h",
+            3_600_000_000_000L);
 
-    private static final Pattern PART =
-            Pattern.compile("([0-9]+\\.?[0-9]*|\\.[0-9]+)(ns|us|µs|μs|ms|s|m|h)");
+    private static final Pattern PART = Pattern.compile("([0-9]+\\.?[0-9]*|\\.[0-9]+)(ns|us|µs|μs|ms|s|m|h)");
 
     private GoDuration() {}
 
     /**
      * Parses a duration.
      *
-     * @throws IllegalArgumentException if the syntax is invalid, the text is longer than 100
-     *     characters, or the duration exceeds 292 years
+     * @throws IllegalArgumentException if the syntax is invalid, the text is longer than 100 characters, or the
+     *     duration exceeds 292 years
      */
     public static Duration parse(String text) {
         boolean negative = text.startsWith("-");
@@ -60,20 +58,16 @@ public final class GoDuration {
         if (position == 0 || position < rest.length()) {
             throw new IllegalArgumentException(
                     "%s duration \"%s\", expected a number with a unit as in \"10s\" or \"1m30s\""
-                            .formatted(
-                                    rest.matches("[0-9.]+") ? "missing unit in" : "invalid", text));
+                            .formatted(rest.matches("[0-9.]+") ? "missing unit in" : "invalid", text));
         }
         BigInteger totalNanos = (negative ? nanos.negate() : nanos).toBigInteger();
         if (totalNanos.bitLength() >= Long.SIZE) {
-            throw new IllegalArgumentException(
-                    "invalid duration \"" + text + "\", expected at most 292 years");
+            throw new IllegalArgumentException("invalid duration \"" + text + "\", expected at most 292 years");
         }
         return Duration.ofNanos(totalNanos.longValue());
     }
 
-    /**
-     * Formats a duration as Go does, for example {@code "1m30s"}, {@code "200ms"} or {@code "0s"}.
-     */
+    /** Formats a duration as Go does, for example {@code "1m30s"}, {@code "200ms"} or {@code "0s"}. */
     public static String format(Duration duration) {
         if (duration.isZero()) {
             return "0s";

@@ -8,14 +8,12 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Converts the names of record components to the field names of Consul's API, for example {@code
- * serviceId} to {@code ServiceID}.
+ * Converts the names of record components to the field names of Consul's API, for example {@code serviceId} to
+ * {@code ServiceID}.
  */
 public final class ConsulNamingStrategy extends NamingBase {
-    private static final Set<String> ACRONYMS =
-            Set.of(
-                    "ID", "IDS", "TTL", "HTTP", "HTTPS", "TCP", "UDP", "DNS", "TLS", "URL", "ACL",
-                    "WAN", "LAN", "GRPC", "CAS");
+    private static final Set<String> ACRONYMS = Set.of(
+            "ID", "IDS", "TTL", "HTTP", "HTTPS", "TCP", "UDP", "DNS", "TLS", "URL", "ACL", "WAN", "LAN", "GRPC", "CAS");
     private static final Pattern WORD = Pattern.compile("_(.)");
     private static final ConsulNamingStrategy INSTANCE = new ConsulNamingStrategy();
 
@@ -27,10 +25,7 @@ public final class ConsulNamingStrategy extends NamingBase {
                 : property.value();
     }
 
-    /**
-     * Returns the JSON field name for a configuration key, for example {@code ServiceID} for {@code
-     * service_id}.
-     */
+    /** Returns the JSON field name for a configuration key, for example {@code ServiceID} for {@code service_id}. */
     public static String of(String key) {
         return INSTANCE.translate(
                 WORD.matcher(key).replaceAll(word -> word.group(1).toUpperCase(Locale.ROOT)));

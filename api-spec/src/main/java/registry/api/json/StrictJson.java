@@ -17,29 +17,26 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Reads JSON and rejects unknown fields and enum constants. Use it where ignoring data is unsafe,
- * such as for the commands in the Raft log.
+ * Reads JSON and rejects unknown fields and enum constants. Use it where ignoring data is unsafe, such as for the
+ * commands in the Raft log.
  */
 public final class StrictJson {
     /**
      * The reader for one type.
      *
-     * @param hasUnwrapped whether the type contains a {@link JsonUnwrapped} component. Jackson does
-     *     not report unknown fields in such a type, so a second pass checks for them.
+     * @param hasUnwrapped whether the type contains a {@link JsonUnwrapped} component. Jackson does not report unknown
+     *     fields in such a type, so a second pass checks for them.
      */
     private record Decoder(ObjectReader reader, boolean hasUnwrapped) {}
 
-    private static final ClassValue<Decoder> DECODERS =
-            new ClassValue<>() {
-                @Override
-                protected Decoder computeValue(Class<?> type) {
-                    return new Decoder(
-                            Json.mapper()
-                                    .readerFor(type)
-                                    .with(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES),
-                            hasUnwrapped(type, new HashSet<>()));
-                }
-            };
+    private static final ClassValue<Decoder> DECODERS = new ClassValue<>() {
+        @Override
+        protected Decoder computeValue(Class<?> type) {
+            return new Decoder(
+                    Json.mapper().readerFor(type).with(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES),
+                    hasUnwrapped(type, new HashSet<>()));
+        }
+    };
 
     private StrictJson() {}
 
@@ -57,9 +54,9 @@ public final class StrictJson {
         } catch (UnrecognizedPropertyException e) {
             throw unknownField(e.getPropertyName());
         } catch (IOException e) {
-            if (e instanceof InvalidFormatException invalid && invalid.getTargetType().isEnum()) {
-                throw new UnknownFieldException(
-                        "unknown enum constant \"%s\"".formatted(invalid.getValue()));
+            if (e instanceof InvalidFormatException invalid
+                    && invalid.getTargetType().isEnum()) {
+                throw new UnknownFieldException("unknown enum constant \"%s\"".formatted(invalid.getValue()));
             }
             throw new UncheckedIOException(e);
         }

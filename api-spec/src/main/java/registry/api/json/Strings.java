@@ -20,10 +20,7 @@ public final class Strings {
         return OBJECT_OVERHEAD_BYTES + (long) Character.BYTES * text.length();
     }
 
-    /**
-     * Returns the longest common prefix of two strings. Neither string may be a prefix of the
-     * other.
-     */
+    /** Returns the longest common prefix of two strings. Neither string may be a prefix of the other. */
     public static String commonPrefix(String a, String b) {
         int length = 0;
         while (a.charAt(length) == b.charAt(length)) {

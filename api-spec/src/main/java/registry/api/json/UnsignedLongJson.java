@@ -11,16 +11,15 @@ import java.io.IOException;
 import java.math.BigInteger;
 
 /**
- * JSON serialization of unsigned 64-bit integers that are stored in a {@code long}. Values of 2⁶³
- * and above are negative in Java, but positive in JSON.
+ * JSON serialization of unsigned 64-bit integers that are stored in a {@code long}. Values of 2⁶³ and above are
+ * negative in Java, but positive in JSON.
  */
 public final class UnsignedLongJson {
     private UnsignedLongJson() {}
 
     public static final class Writer extends JsonSerializer<Long> {
         @Override
-        public void serialize(Long value, JsonGenerator out, SerializerProvider p)
-                throws IOException {
+        public void serialize(Long value, JsonGenerator out, SerializerProvider p) throws IOException {
             write(value, out);
         }
     }
@@ -41,9 +40,7 @@ public final class UnsignedLongJson {
             }
             BigInteger value = in.getBigIntegerValue();
             if (value.signum() < 0 || value.bitLength() > 64) {
-                return (Long)
-                        context.handleWeirdNumberValue(
-                                Long.class, value, "expected an unsigned 64-bit integer");
+                return (Long) context.handleWeirdNumberValue(Long.class, value, "expected an unsigned 64-bit integer");
             }
             return value.longValue();
         }

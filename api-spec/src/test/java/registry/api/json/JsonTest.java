@@ -76,8 +76,8 @@ class JsonTest {
     }
 
     /**
-     * Long field names must not be cached. The test detects caching by identity: a parser that
-     * caches a name returns the same string instance again.
+     * Long field names must not be cached. The test detects caching by identity: a parser that caches a name returns
+     * the same string instance again.
      */
     @Test
     void readsLongFieldNamesWithoutRetainingThem() {
@@ -94,9 +94,7 @@ class JsonTest {
 
     @Test
     void nodeServiceMatchesConsulCapture() {
-        assertThat(text(SERVICE))
-                .isEqualTo(
-                        """
+        assertThat(text(SERVICE)).isEqualTo("""
                         {"ID":"bs1","Service":"bs","Tags":[],"Address":"","Meta":null,"Port":1,\
                         "Weights":{"Passing":1,"Warning":1},"EnableTagOverride":false,\
                         "Proxy":{"MeshGateway":{},"Expose":{}},"Connect":{},\
@@ -109,8 +107,7 @@ class JsonTest {
     void nodeMatchesConsulCapture() {
         var meta = new TreeMap<>(Map.of("b", "2", "a", "1"));
         assertThat(text(new Node("", "n1", "10.0.0.1", "dc1", null, meta, null, 80, 81)))
-                .isEqualTo(
-                        """
+                .isEqualTo("""
                         {"ID":"","Node":"n1","Address":"10.0.0.1","Datacenter":"dc1",\
                         "TaggedAddresses":null,"Meta":{"a":"1","b":"2"},\
                         "CreateIndex":80,"ModifyIndex":81}\
@@ -120,9 +117,7 @@ class JsonTest {
     @Test
     void catalogServiceMatchesConsulCapture() {
         var node = new Node("", "b1", "10.0.0.1", "dc1", null, null, null, 1, 1);
-        assertThat(text(CatalogService.of(node, SERVICE)))
-                .isEqualTo(
-                        """
+        assertThat(text(CatalogService.of(node, SERVICE))).isEqualTo("""
                         {"ID":"","Node":"b1","Address":"10.0.0.1","Datacenter":"dc1",\
                         "TaggedAddresses":null,"NodeMeta":null,"ServiceKind":"","ServiceID":"bs1",\
                         "ServiceName":"bs","ServiceTags":[],"ServiceAddress":"",\
@@ -135,44 +130,33 @@ class JsonTest {
 
     @Test
     void omitsEmptyServiceTaggedAddresses() {
-        var tagged =
-                Json.read(
-                        """
+        var tagged = Json.read("""
                         {"ID":"a","Service":"a","TaggedAddresses":{"lan":{"Address":"1.2.3.4","Port":80}}}
-                        """
-                                .getBytes(UTF_8),
-                        NodeService.class);
-        assertThat(text(tagged))
-                .contains("\"TaggedAddresses\":{\"lan\":{\"Address\":\"1.2.3.4\",\"Port\":80}}");
+                        """.getBytes(UTF_8), NodeService.class);
+        assertThat(text(tagged)).contains("\"TaggedAddresses\":{\"lan\":{\"Address\":\"1.2.3.4\",\"Port\":80}}");
         assertThat(text(SERVICE)).doesNotContain("TaggedAddresses").doesNotContain("Kind");
     }
 
     @Test
     void healthCheckMatchesConsulCapture() {
-        var definition =
-                read(
-                        """
+        var definition = read("""
                         {"TCP":"localhost:8888","Interval":"5s","TimeoutDuration":1000000000,
                          "DeregisterCriticalServiceAfter":"30s"}\
-                        """,
-                        HealthCheckDefinition.class);
-        var check =
-                HealthCheck.of(builder -> {
-                    builder.node = "foo";
-                    builder.checkId = "service:redis1";
-                    builder.name = "Redis";
-                    builder.status = "passing";
-                    builder.serviceId = "redis1";
-                    builder.serviceName = "redis";
-                    builder.serviceTags = List.of("v1");
-                    builder.type = "tcp";
-                    builder.definition = definition;
-                    builder.createIndex = 63;
-                    builder.modifyIndex = 63;
-                });
-        assertThat(text(check))
-                .isEqualTo(
-                        """
+                        """, HealthCheckDefinition.class);
+        var check = HealthCheck.of(builder -> {
+            builder.node = "foo";
+            builder.checkId = "service:redis1";
+            builder.name = "Redis";
+            builder.status = "passing";
+            builder.serviceId = "redis1";
+            builder.serviceName = "redis";
+            builder.serviceTags = List.of("v1");
+            builder.type = "tcp";
+            builder.definition = definition;
+            builder.createIndex = 63;
+            builder.modifyIndex = 63;
+        });
+        assertThat(text(check)).isEqualTo("""
                         {"Node":"foo","CheckID":"service:redis1","Name":"Redis","Status":"passing",\
                         "Notes":"","Output":"","ServiceID":"redis1","ServiceName":"redis",\
                         "ServiceTags":["v1"],"Type":"tcp","Definition":{"Interval":"5s",\
@@ -190,24 +174,23 @@ class JsonTest {
 
     @Test
     void agentServiceMatchesConsulCapture() {
-        var service =
-                new AgentService(
-                        "",
-                        "web",
-                        "web",
-                        List.of(),
-                        new TreeMap<>(),
-                        0,
-                        null,
-                        null,
-                        "",
-                        null,
-                        new Weights(1, 1),
-                        false,
-                        null,
-                        null,
-                        null,
-                        "dc1");
+        var service = new AgentService(
+                "",
+                "web",
+                "web",
+                List.of(),
+                new TreeMap<>(),
+                0,
+                null,
+                null,
+                "",
+                null,
+                new Weights(1, 1),
+                false,
+                null,
+                null,
+                null,
+                "dc1");
         assertThat(text(service))
                 .startsWith(
                         "{\"ID\":\"web\",\"Service\":\"web\",\"Tags\":[],\"Meta\":{},\"Port\":0,\"Address\":\"\",\"Weights\":");
@@ -216,8 +199,7 @@ class JsonTest {
     @Test
     void bytesAreBase64AndNullStaysNull() {
         assertThat(text(new KvPair(0, "a", 42, "hello".getBytes(UTF_8), null, 88, 89)))
-                .isEqualTo(
-                        """
+                .isEqualTo("""
                         {"LockIndex":0,"Key":"a","Flags":42,"Value":"aGVsbG8=",\
                         "CreateIndex":88,"ModifyIndex":89}\
                         """);
@@ -254,9 +236,7 @@ class JsonTest {
         value.put("b", Map.of());
         value.put("c", List.of(1, Map.of("x", "a\"{[,:]}\\")));
         value.put("d", null);
-        assertThat(new String(Json.writePretty(value), UTF_8))
-                .isEqualTo(
-                        """
+        assertThat(new String(Json.writePretty(value), UTF_8)).isEqualTo("""
                         {
                             "a": [],
                             "b": {},
@@ -312,10 +292,8 @@ class JsonTest {
 
     @Test
     void doesNotCoerceBetweenNumbersAndStrings() {
-        assertThatThrownBy(() -> read("{\"Text\":1}", Sample.class))
-                .isInstanceOf(UncheckedIOException.class);
-        assertThatThrownBy(() -> read("{\"Number\":\"1\"}", Sample.class))
-                .isInstanceOf(UncheckedIOException.class);
+        assertThatThrownBy(() -> read("{\"Text\":1}", Sample.class)).isInstanceOf(UncheckedIOException.class);
+        assertThatThrownBy(() -> read("{\"Number\":\"1\"}", Sample.class)).isInstanceOf(UncheckedIOException.class);
     }
 
     @Test

@@ -25,8 +25,8 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * Verifies that ACLs can be enabled on a cluster under load, and still work after all agents have crashed. {@code
- * EnableAclsGuideIT} runs the commands of the guide.
+ * Verifies that ACLs can be enabled on a cluster under load, and still work after all agents have crashed.
+ * {@code EnableAclsGuideIT} runs the commands of the guide.
  */
 @ExtendWith(NodeLogs.class)
 final class AccessControlIT {
@@ -36,8 +36,7 @@ final class AccessControlIT {
     private static final Duration REQUEST_INTERVAL = Duration.ofMillis(20);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
 
-    private static final String WORKER_POLICY =
-            """
+    private static final String WORKER_POLICY = """
             {"Name": "worker", "Rules": "key_prefix \\"\\" { policy = \\"write\\" } \
             service_prefix \\"\\" { policy = \\"write\\" } session_prefix \\"\\" { policy = \\"write\\" } \
             node_prefix \\"\\" { policy = \\"read\\" }"}
@@ -46,17 +45,16 @@ final class AccessControlIT {
     private final ActiveFaults activeFaults = new ActiveFaults();
 
     /**
-     * A workload that sends only requests that the worker token permits. It reports a violation if
-     * a request is denied or if a response is filtered by ACLs.
+     * A workload that sends only requests that the worker token permits. It reports a violation if a request is denied
+     * or if a response is filtered by ACLs.
      */
     private static final class PermittedRequests extends Workload {
-        private static final List<String> READ_PATHS =
-                List.of(
-                        "/v1/kv/allowed?recurse",
-                        "/v1/health/service/allowed",
-                        "/v1/health/state/any?stale",
-                        "/v1/catalog/nodes",
-                        "/v1/agent/services");
+        private static final List<String> READ_PATHS = List.of(
+                "/v1/kv/allowed?recurse",
+                "/v1/health/service/allowed",
+                "/v1/health/state/any?stale",
+                "/v1/catalog/nodes",
+                "/v1/agent/services");
 
         private final Set<String> denials = new ConcurrentSkipListSet<>();
         private final AtomicLong successCount = new AtomicLong();
@@ -74,21 +72,15 @@ final class AccessControlIT {
             }
         }
 
-        private void send(RegistryClient client, String method, String path, String body)
-                throws InterruptedException {
+        private void send(RegistryClient client, String method, String path, String body) throws InterruptedException {
             LockSupport.parkNanos(REQUEST_INTERVAL.toNanos());
             try {
                 var response = client.send(method, path, body.getBytes(UTF_8), REQUEST_TIMEOUT);
-                boolean filtered = response.header("X-Consul-Results-Filtered-By-ACLs").isPresent();
+                boolean filtered =
+                        response.header("X-Consul-Results-Filtered-By-ACLs").isPresent();
                 if (response.status() == 403 || filtered) {
-                    denials.add(
-                            "%s %s at %s with token \"%s\": %s"
-                                    .formatted(
-                                            method,
-                                            path,
-                                            client.agent(),
-                                            token(),
-                                            filtered ? "filtered" : response.text()));
+                    denials.add("%s %s at %s with token \"%s\": %s"
+                            .formatted(method, path, client.agent(), token(), filtered ? "filtered" : response.text()));
                 } else if (response.status() == 200) {
                     successCount.incrementAndGet();
                 }
@@ -118,13 +110,12 @@ final class AccessControlIT {
     @Tag("soak")
     @Test
     void enablesDefaultDenyWithoutDisruptingWorkloads() throws Exception {
-        Cluster.Builder plan =
-                Cluster.of(3)
-                        .clients(2)
-                        .later(1)
-                        .with("encrypt", GOSSIP_KEY)
-                        .with("acl", Map.of("enable_token_persistence", true))
-                        .token(MANAGEMENT_TOKEN);
+        Cluster.Builder plan = Cluster.of(3)
+                .clients(2)
+                .later(1)
+                .with("encrypt", GOSSIP_KEY)
+                .with("acl", Map.of("enable_token_persistence", true))
+                .token(MANAGEMENT_TOKEN);
         try (Cluster cluster = plan.start()) {
             Node newServer = cluster.node("s4");
             List<Node> nodes = new ArrayList<>(cluster.nodes());
@@ -138,26 +129,17 @@ final class AccessControlIT {
                     var registers = new RegisterWorkload(agentUris, 1, REQUEST_INTERVAL);
                     var durability = new DurabilityWorkload(agentUris, REQUEST_INTERVAL);
                     var locks = new LockWorkload("a", agentUris, 1, REQUEST_INTERVAL);
-                    var watchers =
-                            new WatchWorkload(agentUris, activeFaults, Duration.ofSeconds(15));
+                    var watchers = new WatchWorkload(agentUris, activeFaults, Duration.ofSeconds(15));
                     var failureChecker = new FalseFailureChecker(agents, activeFaults)) {
                 List<Workload> workloads =
-                        List.of(
-                                permittedRequests,
-                                registers,
-                                durability,
-                                locks,
-                                watchers,
-                                failureChecker);
+                        List.of(permittedRequests, registers, durability, locks, watchers, failureChecker);
                 workloads.forEach(Workload::start);
                 for (Node server : servers) {
                     server.agent().reconfigure("acl", aclConfig("warn"));
                     restart(cluster, List.of(server), "TERM", failureChecker);
                 }
                 nodes.getFirst().put("/v1/acl/policy", WORKER_POLICY);
-                String token =
-                        "{\"SecretID\": \"%s\", \"Policies\": [{\"Name\": \"worker\"}]}"
-                                .formatted(WORKER_TOKEN);
+                String token = "{\"SecretID\": \"%s\", \"Policies\": [{\"Name\": \"worker\"}]}".formatted(WORKER_TOKEN);
                 assertThat(nodes.getFirst().put("/v1/acl/token", token)).contains(WORKER_TOKEN);
                 for (Node node : nodes) {
                     // The agent uses this token for services that are defined in configuration

@@ -31,7 +31,8 @@ final class AclMismatchIT {
 
             restart(cluster, s2, true, "deny");
             await().until(
-                            () -> s1.sendAs("", "PUT", "/v1/acl/bootstrap", BOOTSTRAP).text(),
+                            () -> s1.sendAs("", "PUT", "/v1/acl/bootstrap", BOOTSTRAP)
+                                    .text(),
                             text -> text.contains(ROOT));
             awaitSummary(s1, ROOT, "default_policy is allow on s1; default_policy is deny on s2");
 
@@ -40,18 +41,16 @@ final class AclMismatchIT {
                 elect(cluster, leader, ROOT);
                 awaitSummary(leader, ROOT, "ACLs are disabled on s1");
             }
-            assertThat(s2.agent().log())
-                    .contains("different ACL settings: server=s1 acl=disabled local_acl=deny");
+            assertThat(s2.agent().log()).contains("different ACL settings: server=s1 acl=disabled local_acl=deny");
             // An anonymous client must not learn which server is unprotected.
             assertThat(s2.sendAs("", "GET", SUMMARY, "").text()).doesNotContain("disabled");
-            assertThat(s2.sendAs("", "PUT", "/v1/acl/bootstrap", "").text())
-                    .contains("no longer allowed");
+            assertThat(s2.sendAs("", "PUT", "/v1/acl/bootstrap", "").text()).contains("no longer allowed");
 
             restart(cluster, s2, false, "allow");
-            await().untilAsserted(() ->
-                    assertThat(s1.sendAs("", "GET", SUMMARY, "").text())
-                            .contains("\"HealthyServers\":2")
-                            .doesNotContain("acl_mismatch"));
+            await().untilAsserted(
+                            () -> assertThat(s1.sendAs("", "GET", SUMMARY, "").text())
+                                    .contains("\"HealthyServers\":2")
+                                    .doesNotContain("acl_mismatch"));
         }
     }
 
@@ -66,7 +65,8 @@ final class AclMismatchIT {
         await().until(() -> {
             Node leader = cluster.awaitLeader();
             if (leader != server) {
-                leader.sendAs(token, "POST", "/v1/operator/raft/transfer-leader", "").text();
+                leader.sendAs(token, "POST", "/v1/operator/raft/transfer-leader", "")
+                        .text();
             }
             return leader == server;
         });

@@ -6,8 +6,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import registry.it.Node;
 
 /**
- * The set of nodes that an injected fault currently affects. Workloads use it to distinguish
- * expected failures from violations. This class is thread-safe.
+ * The set of nodes that an injected fault currently affects. Workloads use it to distinguish expected failures from
+ * violations. This class is thread-safe.
  */
 final class ActiveFaults {
     private final Set<String> affectedNodes = ConcurrentHashMap.newKeySet();
@@ -15,8 +15,8 @@ final class ActiveFaults {
     private volatile boolean faultFree = true;
 
     /**
-     * Records that a fault has started on the given nodes. Until {@link #clear} is called,
-     * workloads must tolerate missing responses.
+     * Records that a fault has started on the given nodes. Until {@link #clear} is called, workloads must tolerate
+     * missing responses.
      */
     void begin(Collection<Node> nodes) {
         faultFree = false;

@@ -23,10 +23,9 @@ import registry.it.NodeLogs;
 import registry.it.Soak;
 
 /**
- * Verifies that new servers survive a power failure during bootstrap. Each round cuts the power of
- * one server or of all servers. The power fails within a second of either the creation of a data
- * directory or the first acknowledged write. The servers must restart as one cluster and keep every
- * acknowledged write.
+ * Verifies that new servers survive a power failure during bootstrap. Each round cuts the power of one server or of all
+ * servers. The power fails within a second of either the creation of a data directory or the first acknowledged write.
+ * The servers must restart as one cluster and keep every acknowledged write.
  */
 @ExtendWith(NodeLogs.class)
 final class BootstrapPowerLossIT {
@@ -54,19 +53,14 @@ final class BootstrapPowerLossIT {
             try (Cluster cluster = Cluster.of(3).disks(64).prepare()) {
                 // In every fourth round, only one server loses power. In the other rounds, all
                 // servers lose power.
-                boolean singleVictim =
-                        roundNumber % (FULL_OUTAGES_PER_CYCLE + 1) == FULL_OUTAGES_PER_CYCLE;
-                List<Node> victims =
-                        singleVictim
-                                ? List.of(cluster.nodes().get(random.nextInt(3)))
-                                : cluster.nodes();
-                acknowledged +=
-                        cutPowerAndVerify(
-                                cluster,
-                                victims,
-                                random.nextBoolean(),
-                                random.nextInt(1_000),
-                                "seed %d round %d".formatted(seed, roundNumber));
+                boolean singleVictim = roundNumber % (FULL_OUTAGES_PER_CYCLE + 1) == FULL_OUTAGES_PER_CYCLE;
+                List<Node> victims = singleVictim ? List.of(cluster.nodes().get(random.nextInt(3))) : cluster.nodes();
+                acknowledged += cutPowerAndVerify(
+                        cluster,
+                        victims,
+                        random.nextBoolean(),
+                        random.nextInt(1_000),
+                        "seed %d round %d".formatted(seed, roundNumber));
             }
         }
         System.out.printf(
@@ -75,11 +69,7 @@ final class BootstrapPowerLossIT {
     }
 
     private static int cutPowerAndVerify(
-            Cluster cluster,
-            List<Node> victims,
-            boolean afterFirstWrite,
-            int delayMillis,
-            String round)
+            Cluster cluster, List<Node> victims, boolean afterFirstWrite, int delayMillis, String round)
             throws Exception {
         Set<String> acknowledged = ConcurrentHashMap.newKeySet();
         cluster.nodes().forEach(Node::spawn);
@@ -89,11 +79,10 @@ final class BootstrapPowerLossIT {
         }
         await().pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(5))
-                .until(() ->
-                        afterFirstWrite
-                                ? !acknowledged.isEmpty()
-                                : victims.stream()
-                                        .anyMatch(node -> Files.exists(node.agent().dataDir())));
+                .until(() -> afterFirstWrite
+                        ? !acknowledged.isEmpty()
+                        : victims.stream()
+                                .anyMatch(node -> Files.exists(node.agent().dataDir())));
         LockSupport.parkNanos(delayMillis * 1_000_000L);
         cluster.cutPower(victims);
         // Stop the writers and wait for them, because servers that still have power may
@@ -107,15 +96,15 @@ final class BootstrapPowerLossIT {
         cluster.awaitMembers(3);
         for (Node node : cluster.nodes()) {
             await().ignoreExceptionsInstanceOf(IOException.class)
-                    .untilAsserted(() -> assertThat(put(node, "after-" + node)).as(round).isTrue());
+                    .untilAsserted(() ->
+                            assertThat(put(node, "after-" + node)).as(round).isTrue());
         }
         for (String key : acknowledged) {
-            assertThat(
-                            cluster.nodes()
-                                    .getFirst()
-                                    .client()
-                                    .get("/v1/kv/" + key + "?consistent", Duration.ofSeconds(20))
-                                    .status())
+            assertThat(cluster.nodes()
+                            .getFirst()
+                            .client()
+                            .get("/v1/kv/" + key + "?consistent", Duration.ofSeconds(20))
+                            .status())
                     .as("%s: key %s, which was acknowledged before the power cut", round, key)
                     .isEqualTo(200);
         }
@@ -139,6 +128,8 @@ final class BootstrapPowerLossIT {
     }
 
     private static boolean put(Node node, String key) throws IOException, InterruptedException {
-        return node.client().put("/v1/kv/" + key, "x".getBytes(UTF_8), REQUEST_TIMEOUT).isOk();
+        return node.client()
+                .put("/v1/kv/" + key, "x".getBytes(UTF_8), REQUEST_TIMEOUT)
+                .isOk();
     }
 }

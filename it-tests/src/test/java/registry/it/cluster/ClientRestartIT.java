@@ -31,12 +31,11 @@ final class ClientRestartIT {
         Files.createSymbolicLink(runtime.resolve("lib"), javaHome.resolve("lib"));
         Files.createSymbolicLink(runtime.resolve("release"), javaHome.resolve("release"));
         install(java);
-        try (Cluster cluster =
-                Cluster.of(1)
-                        .clients(1)
-                        .with("leave_on_terminate", false)
-                        .environment("REGISTRY_JAVA", java.toString())
-                        .start()) {
+        try (Cluster cluster = Cluster.of(1)
+                .clients(1)
+                .with("leave_on_terminate", false)
+                .environment("REGISTRY_JAVA", java.toString())
+                .start()) {
             Node server = cluster.node("s1");
             Node client = cluster.node("c1");
             client.put("/v1/agent/service/register", "{\"Name\": \"web\"}");
@@ -56,8 +55,7 @@ final class ClientRestartIT {
             // leave_on_terminate is now true (the default for clients), so SIGTERM makes the agent
             // leave.
             client.agent().signal("TERM");
-            await().untilAsserted(() ->
-                    assertThat(state(server)).doesNotContain("\"Service\":\"web\"", session));
+            await().untilAsserted(() -> assertThat(state(server)).doesNotContain("\"Service\":\"web\"", session));
         }
     }
 
@@ -74,8 +72,7 @@ final class ClientRestartIT {
     }
 
     /** Returns false if the state changed because a busy host prolonged the restart. */
-    private static boolean survivesRestart(Node client, String signal, Node server)
-            throws Exception {
+    private static boolean survivesRestart(Node client, String signal, Node server) throws Exception {
         acquireLock(client, server);
         String expected = state(server);
         long stopped = System.nanoTime();
@@ -103,9 +100,8 @@ final class ClientRestartIT {
     }
 
     /**
-     * Returns the API responses for the passing instances of {@code web} and for the lock key. The
-     * responses include modify indexes, so the result reveals even a change that was later
-     * reverted.
+     * Returns the API responses for the passing instances of {@code web} and for the lock key. The responses include
+     * modify indexes, so the result reveals even a change that was later reverted.
      */
     private static String state(Node server) throws Exception {
         return server.get("/v1/health/service/web?passing").text()

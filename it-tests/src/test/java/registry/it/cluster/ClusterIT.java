@@ -19,17 +19,11 @@ import registry.it.Launcher;
 import registry.it.Node;
 import registry.testsupport.RequiresPrograms;
 
-/**
- * Tests the {@link Cluster} harness itself: network namespaces, injected network faults and
- * cleanup.
- */
+/** Tests the {@link Cluster} harness itself: network namespaces, injected network faults and cleanup. */
 final class ClusterIT {
 
-    /**
-     * A script that counts datagrams until its standard input is closed and no datagram is pending.
-     */
-    private static final String COUNT_DATAGRAMS_SCRIPT =
-            """
+    /** A script that counts datagrams until its standard input is closed and no datagram is pending. */
+    private static final String COUNT_DATAGRAMS_SCRIPT = """
             import select, socket, sys
             s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
             s.bind(('0.0.0.0', 9))
@@ -41,28 +35,24 @@ final class ClusterIT {
             print(count)
             """;
 
-    private static final String SEND_DATAGRAMS_SCRIPT =
-            """
+    private static final String SEND_DATAGRAMS_SCRIPT = """
             import socket
             s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
             for i in range(200):
                 s.sendto(b'x', ('%s', 9))
             """;
-    private static final String CONNECT_SCRIPT =
-            """
+    private static final String CONNECT_SCRIPT = """
             import socket
             socket.create_connection(('%s', 99), 2)
             """;
 
-    private static final String CONNECT_LATENCY_SCRIPT =
-            """
+    private static final String CONNECT_LATENCY_SCRIPT = """
             import socket, time
             began = time.monotonic()
             socket.create_connection(('%s', 99), 10)
             print(int((time.monotonic() - began) * 1000))
             """;
-    private static final String DATAGRAM_LATENCY_SCRIPT =
-            """
+    private static final String DATAGRAM_LATENCY_SCRIPT = """
             import socket, time
             s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
             s.bind(('0.0.0.0', 9))
@@ -70,8 +60,7 @@ final class ClusterIT {
             began = float(s.recv(99))
             print(int((time.monotonic() - began) * 1000))
             """;
-    private static final String SEND_TIMESTAMP_SCRIPT =
-            """
+    private static final String SEND_TIMESTAMP_SCRIPT = """
             import socket, time
             s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
             s.sendto(str(time.monotonic()).encode(), ('%s', 9))
@@ -131,29 +120,27 @@ final class ClusterIT {
             assertThat(cluster.hasNetwork()).isFalse();
             cluster.awaitMembers(2);
             cluster.node("c1").put("/v1/kv/it", "over the loopback");
-            assertThat(cluster.node("s1").get("/v1/kv/it?raw").text())
-                    .isEqualTo("over the loopback");
+            assertThat(cluster.node("s1").get("/v1/kv/it?raw").text()).isEqualTo("over the loopback");
             assertThatThrownBy(cluster::heal).isInstanceOf(IllegalStateException.class);
         }
     }
 
     /**
-     * The harness must release a cluster's processes, directories and network namespaces if the
-     * test JVM is killed, as happens when a build is aborted.
+     * The harness must release a cluster's processes, directories and network namespaces if the test JVM is killed, as
+     * happens when a build is aborted.
      */
     @Tag("soak")
     @Test
     void releasesAllResourcesWhenTestProcessIsKilled() throws Exception {
-        Process test =
-                new ProcessBuilder(
-                                ProcessHandle.current().info().command().orElseThrow(),
-                                "--enable-native-access=ALL-UNNAMED",
-                                "-Dregistry.home=" + Launcher.home(),
-                                "-cp",
-                                System.getProperty("java.class.path"),
-                                KilledTestProcess.class.getName())
-                        .redirectError(ProcessBuilder.Redirect.DISCARD)
-                        .start();
+        Process test = new ProcessBuilder(
+                        ProcessHandle.current().info().command().orElseThrow(),
+                        "--enable-native-access=ALL-UNNAMED",
+                        "-Dregistry.home=" + Launcher.home(),
+                        "-cp",
+                        System.getProperty("java.class.path"),
+                        KilledTestProcess.class.getName())
+                .redirectError(ProcessBuilder.Redirect.DISCARD)
+                .start();
         List<String> resourcePaths;
         try (var stdout = test.inputReader(UTF_8)) {
             resourcePaths = List.of(String.valueOf(stdout.readLine()).split(" "));
@@ -168,10 +155,7 @@ final class ClusterIT {
         return Files.exists(Path.of(path));
     }
 
-    /**
-     * A test process that starts a node, prints the paths of the resources that it created, and
-     * waits to be killed.
-     */
+    /** A test process that starts a node, prints the paths of the resources that it created, and waits to be killed. */
     static final class KilledTestProcess {
         public static void main(String[] args) throws Exception {
             Cluster cluster = Cluster.of(1).disks(64).prepare();
@@ -197,16 +181,16 @@ final class ClusterIT {
         return runSenderAndReceiver(from, SEND_TIMESTAMP_SCRIPT, to, DATAGRAM_LATENCY_SCRIPT);
     }
 
-    private static int runSenderAndReceiver(
-            Node from, String senderScript, Node to, String receiverScript) throws Exception {
+    private static int runSenderAndReceiver(Node from, String senderScript, Node to, String receiverScript)
+            throws Exception {
         var command = new ArrayList<>(to.commandPrefix());
         command.addAll(List.of("python3", "-c", receiverScript));
-        Process receiver =
-                new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.DISCARD).start();
+        Process receiver = new ProcessBuilder(command)
+                .redirectError(ProcessBuilder.Redirect.DISCARD)
+                .start();
         try (var stdout = receiver.inputReader(UTF_8)) {
             assertThat(stdout.readLine()).isEqualTo("bound");
-            runInNamespace(
-                    from, "python3 -c \"%s\"".formatted(senderScript.formatted(to.address())));
+            runInNamespace(from, "python3 -c \"%s\"".formatted(senderScript.formatted(to.address())));
             receiver.getOutputStream().close();
             return Integer.parseInt(stdout.readLine());
         } finally {
@@ -217,8 +201,7 @@ final class ClusterIT {
     /** Returns how many milliseconds it takes to establish a TCP connection. */
     private static int connectLatencyMillis(Node from, Node to) throws Exception {
         try (var listener = to.listen(99)) {
-            String shellCommand =
-                    "python3 -c \"%s\"".formatted(CONNECT_LATENCY_SCRIPT.formatted(to.address()));
+            String shellCommand = "python3 -c \"%s\"".formatted(CONNECT_LATENCY_SCRIPT.formatted(to.address()));
             return Integer.parseInt(runInNamespace(from, shellCommand).out().strip());
         }
     }
@@ -226,10 +209,7 @@ final class ClusterIT {
     /** Returns whether a TCP connection can be established. */
     private static boolean canConnect(Node from, Node to) throws Exception {
         try (var listener = to.listen(99)) {
-            return runInNamespace(
-                                    from,
-                                    "python3 -c \"%s\""
-                                            .formatted(CONNECT_SCRIPT.formatted(to.address())))
+            return runInNamespace(from, "python3 -c \"%s\"".formatted(CONNECT_SCRIPT.formatted(to.address())))
                             .exit()
                     == 0;
         }

@@ -30,9 +30,8 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * Verifies that every agent belongs to exactly one cluster, and switches clusters only as
- * documented. Each cluster stores its name in the key {@code cluster}, so a read shows which
- * cluster an agent uses.
+ * Verifies that every agent belongs to exactly one cluster, and switches clusters only as documented. Each cluster
+ * stores its name in the key {@code cluster}, so a read shows which cluster an agent uses.
  */
 @ExtendWith(NodeLogs.class)
 @Execution(ExecutionMode.CONCURRENT)
@@ -40,8 +39,8 @@ final class ClusterIdentityIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     /**
-     * How long a client agent's servers must be unreachable before the agent may switch to an
-     * unrelated cluster. The value matches {@code ClusterSelector.SILENCE_TIMEOUT}.
+     * How long a client agent's servers must be unreachable before the agent may switch to an unrelated cluster. The
+     * value matches {@code ClusterSelector.SILENCE_TIMEOUT}.
      */
     private static final Duration ADOPTION_DELAY = Duration.ofSeconds(15);
 
@@ -52,10 +51,7 @@ final class ClusterIdentityIT {
     private static final String NO_CLUSTER = "no cluster";
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /**
-     * The ways in which a client learns the address of a new server after all of its old servers
-     * are lost.
-     */
+    /** The ways in which a client learns the address of a new server after all of its old servers are lost. */
     enum Rebuild {
         SAME_ADDRESS,
         OTHER_CONFIGURED_ADDRESS,
@@ -67,12 +63,7 @@ final class ClusterIdentityIT {
         try (Cluster cluster = Cluster.of(1).prepare()) {
             Node server = cluster.node("s1");
             Node foreignAgent =
-                    startClient(
-                            cluster,
-                            "stranger",
-                            cluster.addHost(),
-                            Map.of("datacenter", "test"),
-                            server);
+                    startClient(cluster, "stranger", cluster.addHost(), Map.of("datacenter", "test"), server);
             server.restart();
             eventually().until(foreignAgent::isResponding);
 
@@ -80,8 +71,7 @@ final class ClusterIdentityIT {
             Launcher.Result outbound = server.cli("join", foreignAgent.address());
 
             assertThat(List.of(inbound, outbound)).noneMatch(join -> join.exit() == 0);
-            assertThat(inbound.all() + foreignAgent.agent().log())
-                    .containsPattern("datacenter.*dc1");
+            assertThat(inbound.all() + foreignAgent.agent().log()).containsPattern("datacenter.*dc1");
             assertThat(aliveMembers(server)).containsExactly("s1");
             assertThat(aliveMembers(foreignAgent)).containsExactly("stranger");
             assertThat(webInstances(server)).isEmpty();
@@ -98,8 +88,7 @@ final class ClusterIdentityIT {
             eventually().untilAsserted(() -> assertReportsTwoClusters(client));
             eventually().untilAsserted(() -> assertReportsTwoClusters(server));
 
-            assertThat(server.cli("status").all())
-                    .contains("voters: s1 at", "voters: stray at", "last index");
+            assertThat(server.cli("status").all()).contains("voters: s1 at", "voters: stray at", "last index");
             client.kill();
             client.spawn();
             awaitCluster(client, "production", "stray");
@@ -142,17 +131,16 @@ final class ClusterIdentityIT {
             Node stale = cluster.node("s3");
             stale.kill();
             setClusterName(cluster.node("s1"), "newer");
-            Node clone =
-                    cluster.prepareGuest(
-                            "clone",
-                            cluster.addHost(),
-                            Map.of(
-                                    "server",
-                                    true,
-                                    "node_id",
-                                    "44444444-4444-4444-4444-444444444444",
-                                    "retry_join",
-                                    List.of(cluster.node("s1").address())));
+            Node clone = cluster.prepareGuest(
+                    "clone",
+                    cluster.addHost(),
+                    Map.of(
+                            "server",
+                            true,
+                            "node_id",
+                            "44444444-4444-4444-4444-444444444444",
+                            "retry_join",
+                            List.of(cluster.node("s1").address())));
             clone.copyDataFrom(stale);
 
             stale.writePeersJson();
@@ -160,9 +148,11 @@ final class ClusterIdentityIT {
             clone.spawn();
 
             eventually().untilAsserted(() -> assertAllUse(cluster.servers(), "newer"));
-            assertThat(stale.agent().dataDir().resolve("raft/peers.json.rejected")).exists();
+            assertThat(stale.agent().dataDir().resolve("raft/peers.json.rejected"))
+                    .exists();
             eventually()
-                    .until(() -> JSON.readTree(stale.get("/v1/status/peers").body()).size() == 4);
+                    .until(() ->
+                            JSON.readTree(stale.get("/v1/status/peers").body()).size() == 4);
             assertAllUse(List.of(clone), "newer");
             assertThat(clone.agent().dataDir()).isDirectoryContaining("glob:**/set-aside-*");
         }
@@ -219,8 +209,8 @@ final class ClusterIdentityIT {
     }
 
     /**
-     * Verifies that two clusters do not merge when a cloud provider reassigns the address of a dead
-     * production host to a host in a test cluster.
+     * Verifies that two clusters do not merge when a cloud provider reassigns the address of a dead production host to
+     * a host in a test cluster.
      */
     @Tag("soak")
     @ParameterizedTest
@@ -240,14 +230,12 @@ final class ClusterIdentityIT {
             awaitCluster(newHost, "test", "production");
             eventually().until(() -> !webInstances(testServer).isEmpty());
 
-            ThrowingRunnable clustersAreSeparate =
-                    () -> {
-                        assertThat(aliveMembers(server)).containsExactly("s1");
-                        assertThat(aliveMembers(testServer))
-                                .containsExactlyInAnyOrder("test", "c1");
-                        assertThat(webInstances(server)).isEmpty();
-                        assertThat(clusterOf(newHost)).isEqualTo("test");
-                    };
+            ThrowingRunnable clustersAreSeparate = () -> {
+                assertThat(aliveMembers(server)).containsExactly("s1");
+                assertThat(aliveMembers(testServer)).containsExactlyInAnyOrder("test", "c1");
+                assertThat(webInstances(server)).isEmpty();
+                assertThat(clusterOf(newHost)).isEqualTo("test");
+            };
             consistently(clustersAreSeparate);
 
             // A restarted server contacts the addresses in its serf/members.json, which include
@@ -264,13 +252,11 @@ final class ClusterIdentityIT {
     void runningClientAdoptsRebuiltServers(Rebuild rebuild) throws Exception {
         try (Cluster cluster = Cluster.of(1).prepare()) {
             Node oldServer = cluster.node("s1");
-            String address =
-                    rebuild == Rebuild.SAME_ADDRESS ? oldServer.address() : cluster.addHost();
+            String address = rebuild == Rebuild.SAME_ADDRESS ? oldServer.address() : cluster.addHost();
             Node newServer = prepareServer(cluster, "s1", address, Map.of());
-            Node[] joinAddresses =
-                    rebuild == Rebuild.OTHER_CONFIGURED_ADDRESS
-                            ? new Node[] {oldServer, newServer}
-                            : new Node[] {oldServer};
+            Node[] joinAddresses = rebuild == Rebuild.OTHER_CONFIGURED_ADDRESS
+                    ? new Node[] {oldServer, newServer}
+                    : new Node[] {oldServer};
             Node client = startClient(cluster, "c1", cluster.addHost(), Map.of(), joinAddresses);
             oldServer.restart();
             setClusterName(oldServer, "production");
@@ -286,17 +272,15 @@ final class ClusterIdentityIT {
             }
 
             await().atMost(Duration.ofMinutes(1))
-                    .until(() ->
-                            clusterOf(client).equals("rebuilt")
-                                    && !webInstances(newServer).isEmpty());
+                    .until(() -> clusterOf(client).equals("rebuilt")
+                            && !webInstances(newServer).isEmpty());
             // A new join address moves the client without waiting for the silence timeout.
             boolean isJoined = rebuild == Rebuild.ADDRESS_GIVEN_TO_JOIN;
             assertThat(Duration.ofNanos(System.nanoTime() - lastResponse))
                     .isGreaterThan(isJoined ? Duration.ZERO : ADOPTION_DELAY);
             eventually()
                     .untilAsserted(() ->
-                            assertThat(client.agent().log())
-                                    .containsPattern("WARN.*switching to another cluster"));
+                            assertThat(client.agent().log()).containsPattern("WARN.*switching to another cluster"));
         }
     }
 
@@ -322,8 +306,7 @@ final class ClusterIdentityIT {
         try (Cluster cluster = startProduction(Cluster.of(1).clients(1))) {
             Node server = cluster.node("s1");
             Node staging = startServer(cluster, "staging", cluster.addHost());
-            Node stagingClient =
-                    startClient(cluster, "staging-client", cluster.addHost(), Map.of(), staging);
+            Node stagingClient = startClient(cluster, "staging-client", cluster.addHost(), Map.of(), staging);
             awaitCluster(stagingClient, "staging", "production");
             String snapshot = server.agent().directory().resolve("backup.snap").toString();
             run(server, "snapshot", "save", snapshot);
@@ -333,8 +316,7 @@ final class ClusterIdentityIT {
             staging.restart();
 
             setClusterName(stagingClient, "staging");
-            assertThat(stagingClient.agent().log())
-                    .doesNotContainPattern("WARN.*switching to another cluster");
+            assertThat(stagingClient.agent().log()).doesNotContainPattern("WARN.*switching to another cluster");
             join(staging, server);
             eventually().untilAsserted(() -> assertReportsTwoClusters(server, "staging"));
             staging.kill();
@@ -394,21 +376,19 @@ final class ClusterIdentityIT {
     }
 
     /**
-     * Verifies that practicing a {@code peers.json} recovery on a copy of a production server's
-     * disk does not affect the production cluster. The server that runs on the copy has the same
-     * node ID, join addresses and member list as the original server.
+     * Verifies that practicing a {@code peers.json} recovery on a copy of a production server's disk does not affect
+     * the production cluster. The server that runs on the copy has the same node ID, join addresses and member list as
+     * the original server.
      */
     @Tag("soak")
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void recoveryDrillOnADiskCopyLeavesProductionUntouched(boolean isolatedAtFirst)
-            throws Exception {
+    void recoveryDrillOnADiskCopyLeavesProductionUntouched(boolean isolatedAtFirst) throws Exception {
         try (Cluster cluster = startProduction(Cluster.of(3).clients(1))) {
             assumeTrue(cluster.hasNetwork());
             Node original = cluster.node("s1");
             List<String> seeds = cluster.servers().stream().map(Node::address).toList();
-            Node drill =
-                    prepareServer(cluster, "s1", cluster.addHost(), Map.of("retry_join", seeds));
+            Node drill = prepareServer(cluster, "s1", cluster.addHost(), Map.of("retry_join", seeds));
             original.pause();
             drill.copyDataFrom(original);
             original.resume();
@@ -436,8 +416,7 @@ final class ClusterIdentityIT {
     @Tag("soak")
     @Test
     void recoveredServerWithoutTheGossipKeyCannotStopProduction() throws Exception {
-        try (Cluster cluster =
-                startProduction(Cluster.of(3).clients(1).with("encrypt", SharedCluster.KEY))) {
+        try (Cluster cluster = startProduction(Cluster.of(3).clients(1).with("encrypt", SharedCluster.KEY))) {
             Node intruder = cluster.node("s1");
             List<Node> production = cluster.nodes().subList(1, 4);
             intruder.kill();
@@ -466,19 +445,20 @@ final class ClusterIdentityIT {
             first.resume();
             var config = Map.of("server", true, "retry_join", List.of(first.address()));
             Node second = cluster.prepareGuest("s2", cluster.addHost(), config);
-            List<Node> majority =
-                    List.of(second, cluster.prepareGuest("s3", cluster.addHost(), config));
+            List<Node> majority = List.of(second, cluster.prepareGuest("s3", cluster.addHost(), config));
             majority.forEach(Node::spawn);
             eventually()
-                    .until(() -> JSON.readTree(first.get("/v1/status/peers").body()).size() == 3);
+                    .until(() ->
+                            JSON.readTree(first.get("/v1/status/peers").body()).size() == 3);
             assertThat(tryLock(first)).isTrue();
             first.kill();
             setClusterName(second, "majority");
             if (wasRemoved) {
                 String address = "-address=" + first.address() + ":8300";
                 eventually()
-                        .until(() ->
-                                second.cli("operator", "raft", "remove-peer", address).exit() == 0);
+                        .until(() -> second.cli("operator", "raft", "remove-peer", address)
+                                        .exit()
+                                == 0);
             }
             first.copyDataFrom(image);
             cluster.isolate(first);
@@ -494,12 +474,8 @@ final class ClusterIdentityIT {
             if (wasRemoved) {
                 for (Node side : List.of(first, second)) {
                     eventually()
-                            .untilAsserted(() ->
-                                    assertThat(side.cli("status").all())
-                                            .contains(
-                                                    "two histories",
-                                                    "voters: s1 at",
-                                                    "voters: s2 at"));
+                            .untilAsserted(() -> assertThat(side.cli("status").all())
+                                    .contains("two histories", "voters: s1 at", "voters: s2 at"));
                     assertThat(side.cli("status").exit()).isEqualTo(STATUS_CRITICAL);
                 }
                 assertAllUse(List.of(first), "fork");
@@ -518,16 +494,15 @@ final class ClusterIdentityIT {
         try (Cluster cluster = startProduction(Cluster.of(1))) {
             Node lost = cluster.node("s1");
             Node rebuilt = prepareServer(cluster, "rebuilt", cluster.addHost(), Map.of());
-            Node configured =
-                    startClient(cluster, "configured", cluster.addHost(), Map.of(), lost, rebuilt);
+            Node configured = startClient(cluster, "configured", cluster.addHost(), Map.of(), lost, rebuilt);
             Node joined = startClient(cluster, "joined", cluster.addHost(), Map.of(), lost);
             Node stranded = startClient(cluster, "stranded", cluster.addHost(), Map.of(), lost);
             eventually().until(() -> webInstances(lost).size() == 3);
             for (Node client : List.of(configured, joined, stranded)) {
-                String session =
-                        JSON.readTree(client.send("PUT", "/v1/session/create", "").body())
-                                .get("ID")
-                                .asText();
+                String session = JSON.readTree(
+                                client.send("PUT", "/v1/session/create", "").body())
+                        .get("ID")
+                        .asText();
                 client.send("PUT", "/v1/kv/" + client.name() + "?acquire=" + session, "");
             }
             String snapshot = lost.agent().directory().resolve("backup.snap").toString();
@@ -562,8 +537,8 @@ final class ClusterIdentityIT {
     }
 
     /**
-     * Kills all servers, recovers s1 as a single-server cluster with {@code peers.json}, and sets
-     * the cluster's name to {@code newName}.
+     * Kills all servers, recovers s1 as a single-server cluster with {@code peers.json}, and sets the cluster's name to
+     * {@code newName}.
      */
     private static void recover(Cluster cluster, String newName) {
         Node survivor = cluster.node("s1");
@@ -578,16 +553,14 @@ final class ClusterIdentityIT {
         return startServer(cluster, name, address, Map.of());
     }
 
-    private static Node startServer(
-            Cluster cluster, String name, String address, Map<String, Object> settings) {
+    private static Node startServer(Cluster cluster, String name, String address, Map<String, Object> settings) {
         Node server = prepareServer(cluster, name, address, settings);
         server.restart();
         setClusterName(server, name);
         return server;
     }
 
-    private static Node prepareServer(
-            Cluster cluster, String name, String address, Map<String, Object> settings) {
+    private static Node prepareServer(Cluster cluster, String name, String address, Map<String, Object> settings) {
         var config = new HashMap<>(settings);
         config.put("server", true);
         config.put("bootstrap_expect", 1);
@@ -595,15 +568,11 @@ final class ClusterIdentityIT {
     }
 
     /**
-     * Starts a client agent that registers the service {@code web} and joins {@code seeds}. Returns
-     * without waiting for the agent to become ready.
+     * Starts a client agent that registers the service {@code web} and joins {@code seeds}. Returns without waiting for
+     * the agent to become ready.
      */
     private static Node startClient(
-            Cluster cluster,
-            String name,
-            String address,
-            Map<String, Object> settings,
-            Node... seeds) {
+            Cluster cluster, String name, String address, Map<String, Object> settings, Node... seeds) {
         var config = new HashMap<>(settings);
         config.put("retry_join", List.of(seeds).stream().map(Node::address).toList());
         config.put("service", Map.of("name", "web"));
@@ -613,12 +582,13 @@ final class ClusterIdentityIT {
     }
 
     private static void setClusterName(Node agent, String clusterName) {
-        eventually().until(() -> agent.send("PUT", "/v1/kv/cluster", clusterName).isOk());
+        eventually()
+                .until(() -> agent.send("PUT", "/v1/kv/cluster", clusterName).isOk());
     }
 
     /**
-     * Returns the name of the cluster that serves a stale read on this agent, or {@code NO_CLUSTER}
-     * if the read fails. DNS queries also use stale reads.
+     * Returns the name of the cluster that serves a stale read on this agent, or {@code NO_CLUSTER} if the read fails.
+     * DNS queries also use stale reads.
      */
     private static String clusterOf(Node agent) throws InterruptedException {
         return clusterOf(agent, "stale");
@@ -636,29 +606,24 @@ final class ClusterIdentityIT {
     /** Waits until the agent uses the expected cluster, and fails if it uses the forbidden one. */
     private static void awaitCluster(Node agent, String expected, String forbidden) {
         var seen = new ArrayList<String>();
-        eventually()
-                .until(() -> {
-                    seen.add(clusterOf(agent, "consistent"));
-                    return seen.contains(expected) || seen.contains(forbidden);
-                });
+        eventually().until(() -> {
+            seen.add(clusterOf(agent, "consistent"));
+            return seen.contains(expected) || seen.contains(forbidden);
+        });
         assertThat(seen).as("clusters that %s used", agent).doesNotContain(forbidden);
     }
 
     private static void awaitSuperseded(Node server) {
-        eventually()
-                .untilAsserted(() -> {
-                    assertThat(server.cli("status").all())
-                            .containsSubsequence(
-                                    "replaced by a recovery with peers.json",
-                                    "stop all of its servers",
-                                    "raft/suspended");
-                    assertThat(clusterOf(server)).isNotEqualTo("production");
-                });
+        eventually().untilAsserted(() -> {
+            assertThat(server.cli("status").all())
+                    .containsSubsequence(
+                            "replaced by a recovery with peers.json", "stop all of its servers", "raft/suspended");
+            assertThat(clusterOf(server)).isNotEqualTo("production");
+        });
         assertThat(server.agent().dataDir().resolve("db")).isNotEmptyDirectory();
     }
 
-    private static void assertAllUse(List<Node> agents, String clusterName)
-            throws InterruptedException {
+    private static void assertAllUse(List<Node> agents, String clusterName) throws InterruptedException {
         for (Node agent : agents) {
             assertThat(clusterOf(agent, "consistent"))
                     .as("consistent read on %s", agent)
@@ -677,15 +642,13 @@ final class ClusterIdentityIT {
         assertThat(status.exit()).as(status.all()).isEqualTo(STATUS_CRITICAL);
     }
 
-    /**
-     * Creates a session, tries to acquire the key {@code lock} with it, and returns whether the
-     * lock was acquired.
-     */
+    /** Creates a session, tries to acquire the key {@code lock} with it, and returns whether the lock was acquired. */
     private static boolean tryLock(Node agent) throws Exception {
         Response created = agent.send("PUT", "/v1/session/create", "{\"NodeChecks\": []}");
         assertThat(created.status()).as(created.text()).isEqualTo(200);
         String session = JSON.readTree(created.body()).get("ID").asText();
-        return JSON.readTree(agent.send("PUT", "/v1/kv/lock?acquire=" + session, "").body())
+        return JSON.readTree(
+                        agent.send("PUT", "/v1/kv/lock?acquire=" + session, "").body())
                 .asBoolean();
     }
 
@@ -698,7 +661,9 @@ final class ClusterIdentityIT {
     }
 
     private static List<JsonNode> webInstances(Node agent) throws Exception {
-        return JSON.readTree(agent.get("/v1/catalog/service/web").body()).valueStream().toList();
+        return JSON.readTree(agent.get("/v1/catalog/service/web").body())
+                .valueStream()
+                .toList();
     }
 
     private static void join(Node agent, Node target) {

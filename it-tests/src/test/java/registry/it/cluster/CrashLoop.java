@@ -13,16 +13,13 @@ final class CrashLoop {
     private final Thread supervisor;
 
     /**
-     * Kills the agent, adds a check for a nonexistent service to its configuration so that startup
-     * fails, and starts the restart loop.
+     * Kills the agent, adds a check for a nonexistent service to its configuration so that startup fails, and starts
+     * the restart loop.
      */
     CrashLoop(Node node) {
         this.node = node;
         node.kill();
-        node.agent()
-                .reconfigure(
-                        "checks",
-                        List.of(Map.of("name", "extra", "service_id", "mistyped", "ttl", "10s")));
+        node.agent().reconfigure("checks", List.of(Map.of("name", "extra", "service_id", "mistyped", "ttl", "10s")));
         supervisor = Thread.ofPlatform().daemon().name("crash-loop").start(this::supervise);
     }
 

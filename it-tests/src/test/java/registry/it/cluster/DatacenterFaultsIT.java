@@ -25,8 +25,8 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * Runs two datacenters with three servers each, and verifies the responses that a client agent in
- * dc1 receives while faults are injected into dc2 and the WAN link.
+ * Runs two datacenters with three servers each, and verifies the responses that a client agent in dc1 receives while
+ * faults are injected into dc2 and the WAN link.
  */
 @ExtendWith(NodeLogs.class)
 final class DatacenterFaultsIT {
@@ -41,8 +41,8 @@ final class DatacenterFaultsIT {
     private record RequestResult(String method, long startNanos, long millis, String failure) {}
 
     /**
-     * A background load generator with two threads, one that reads a key and one that writes it.
-     * Each thread pauses for 100 ms after each response.
+     * A background load generator with two threads, one that reads a key and one that writes it. Each thread pauses for
+     * 100 ms after each response.
      */
     private static final class BackgroundLoad implements AutoCloseable {
         private final ConcurrentLinkedQueue<RequestResult> results = new ConcurrentLinkedQueue<>();
@@ -50,8 +50,7 @@ final class DatacenterFaultsIT {
 
         BackgroundLoad(Node from, String path) {
             for (String method : List.of("GET", "PUT")) {
-                threads.add(
-                        Thread.startVirtualThread(() -> sendUntilInterrupted(from, method, path)));
+                threads.add(Thread.startVirtualThread(() -> sendUntilInterrupted(from, method, path)));
             }
         }
 
@@ -74,18 +73,16 @@ final class DatacenterFaultsIT {
         }
 
         /**
-         * Waits until a read and a write that started after this call have both succeeded, and then
-         * removes and returns all recorded results.
+         * Waits until a read and a write that started after this call have both succeeded, and then removes and returns
+         * all recorded results.
          */
         List<RequestResult> drain() {
             long now = System.nanoTime();
             for (String method : List.of("GET", "PUT")) {
-                await().until(() ->
-                        results.stream()
-                                .anyMatch(call ->
-                                        call.method().equals(method)
-                                                && call.startNanos() - now > 0
-                                                && call.failure().isEmpty()));
+                await().until(() -> results.stream()
+                        .anyMatch(call -> call.method().equals(method)
+                                && call.startNanos() - now > 0
+                                && call.failure().isEmpty()));
             }
             var all = List.copyOf(results);
             results.clear();
@@ -98,16 +95,14 @@ final class DatacenterFaultsIT {
         }
     }
 
-    private static Response send(Node from, String method, String path)
-            throws IOException, InterruptedException {
+    private static Response send(Node from, String method, String path) throws IOException, InterruptedException {
         return from.send(method, path, "x");
     }
 
-    private static void assertAllSucceeded(
-            String fault, List<RequestResult> results, long maxMillis) {
-        long maxLatencyMillis = results.stream().mapToLong(RequestResult::millis).max().orElse(0);
-        System.out.printf(
-                "%s: %d requests, max latency %d ms%n", fault, results.size(), maxLatencyMillis);
+    private static void assertAllSucceeded(String fault, List<RequestResult> results, long maxMillis) {
+        long maxLatencyMillis =
+                results.stream().mapToLong(RequestResult::millis).max().orElse(0);
+        System.out.printf("%s: %d requests, max latency %d ms%n", fault, results.size(), maxLatencyMillis);
         assertThat(results).as(fault).allMatch(call -> call.failure().isEmpty());
         assertThat(maxLatencyMillis).as(fault).isLessThan(maxMillis);
     }
@@ -116,7 +111,8 @@ final class DatacenterFaultsIT {
         return await().ignoreExceptions()
                 .until(
                         () -> {
-                            String leader = servers.getFirst().get("/v1/status/leader").text();
+                            String leader =
+                                    servers.getFirst().get("/v1/status/leader").text();
                             return servers.stream()
                                     .filter(node -> leader.contains('"' + node.address() + ':'))
                                     .findFirst()
@@ -140,15 +136,12 @@ final class DatacenterFaultsIT {
                 boolean isRemote = remoteServers.contains(server);
                 server.agent().reconfigure("datacenter", isRemote ? "dc2" : "dc1");
                 server.agent().reconfigure("bootstrap_expect", 3);
-                server.agent()
-                        .reconfigure(
-                                "retry_join", isRemote ? all.subList(3, 6) : all.subList(0, 3));
+                server.agent().reconfigure("retry_join", isRemote ? all.subList(3, 6) : all.subList(0, 3));
                 server.agent().reconfigure("retry_join_wan", all);
             }
-            cluster.restart(
-                    cluster.nodes().stream()
-                            .filter(node -> !remoteServers.contains(node))
-                            .toList());
+            cluster.restart(cluster.nodes().stream()
+                    .filter(node -> !remoteServers.contains(node))
+                    .toList());
             cluster.restart(remoteServers);
             assertWithin(
                     "dc2 becomes reachable",
@@ -158,11 +151,10 @@ final class DatacenterFaultsIT {
             try (var remoteLoad = new BackgroundLoad(client, REMOTE_KEY_PATH);
                     var localLoad = new BackgroundLoad(client, "/v1/kv/own")) {
                 remoteLoad.drain();
-                Node follower =
-                        remoteServers.stream()
-                                .filter(node -> node != awaitLeader(remoteServers))
-                                .findFirst()
-                                .orElseThrow();
+                Node follower = remoteServers.stream()
+                        .filter(node -> node != awaitLeader(remoteServers))
+                        .findFirst()
+                        .orElseThrow();
                 follower.kill();
                 assertAllSucceeded("remote follower killed", remoteLoad.drain(), 5_000);
                 follower.restart();
@@ -184,8 +176,7 @@ final class DatacenterFaultsIT {
                 awaitFailedWanMember(localServers.getFirst());
                 cluster.heal();
                 assertAllSucceeded("brief WAN partition", remoteLoad.drain(), 12_000);
-                assertAllSucceeded(
-                        "local datacenter during the remote faults", localLoad.drain(), 5_000);
+                assertAllSucceeded("local datacenter during the remote faults", localLoad.drain(), 5_000);
             }
             // Measure the idle traffic before the test sends any stale read. A stale read of a
             // remote datacenter creates a cache entry, and the background refresh of that entry
@@ -197,8 +188,7 @@ final class DatacenterFaultsIT {
     }
 
     private static void assertLookupFailsOverAndBack(Node client) throws Exception {
-        String instance =
-                """
+        String instance = """
                 {"Datacenter":"%s","Node":"w","Address":"10.0.0.1","Service":{"Service":"web"}}\
                 """;
         String any = "/v1/catalog/service/web?dc=any";
@@ -221,18 +211,11 @@ final class DatacenterFaultsIT {
         assertWithin(
                 "WAN member list shows a failed server",
                 10_000,
-                () ->
-                        send(server, "GET", "/v1/agent/members?wan=1")
-                                .text()
-                                .contains("\"Status\":4"));
+                () -> send(server, "GET", "/v1/agent/members?wan=1").text().contains("\"Status\":4"));
     }
 
-    /**
-     * Waits for a condition, prints how long that took, and asserts that it took less than {@code
-     * maxMillis}.
-     */
-    private static void assertWithin(
-            String description, long maxMillis, Callable<Boolean> condition) {
+    /** Waits for a condition, prints how long that took, and asserts that it took less than {@code maxMillis}. */
+    private static void assertWithin(String description, long maxMillis, Callable<Boolean> condition) {
         long startNanos = System.nanoTime();
         await().ignoreExceptions().until(condition);
         long millis = (System.nanoTime() - startNanos) / 1_000_000;
@@ -240,13 +223,13 @@ final class DatacenterFaultsIT {
         assertThat(millis).as(description).isLessThan(maxMillis);
     }
 
-    private static void assertPartitionIsReported(
-            Cluster cluster, Node client, Node server, List<Node> remoteServers) throws Exception {
+    private static void assertPartitionIsReported(Cluster cluster, Node client, Node server, List<Node> remoteServers)
+            throws Exception {
         String stale = REMOTE_KEY_PATH + "&raw&stale";
         Response known = send(client, "GET", stale);
         assertThat(known.text()).isEqualTo("x");
-        String next =
-                REMOTE_KEY_PATH + "&wait=5m&index=" + known.header("X-Consul-Index").orElseThrow();
+        String next = REMOTE_KEY_PATH + "&wait=5m&index="
+                + known.header("X-Consul-Index").orElseThrow();
         var blocked = new FutureTask<>(() -> send(client, "GET", next).status());
         Thread.startVirtualThread(blocked);
 
@@ -258,13 +241,9 @@ final class DatacenterFaultsIT {
         assertWithin(
                 "next request fails fast",
                 2_000,
-                () ->
-                        send(client, "GET", REMOTE_KEY_PATH)
-                                .text()
-                                .contains("Remote DC has no server"));
+                () -> send(client, "GET", REMOTE_KEY_PATH).text().contains("Remote DC has no server"));
         assertWithin("pending blocking query fails", 12_000, () -> blocked.get() == 500);
-        assertWithin(
-                "cached response reports no known leader", 5_000, () -> !isCurrent(client, stale));
+        assertWithin("cached response reports no known leader", 5_000, () -> !isCurrent(client, stale));
         Response last = send(client, "GET", stale);
         assertThat(last.text()).isEqualTo("x");
         assertThat(last.header("X-Consul-Lastcontact").orElseThrow()).isNotEqualTo("0");
@@ -287,11 +266,11 @@ final class DatacenterFaultsIT {
     }
 
     /**
-     * Verifies that a read of a remote datacenter needs only one WAN round trip. With a round-trip
-     * time of 60 ms, the median latency must be below 120 ms.
+     * Verifies that a read of a remote datacenter needs only one WAN round trip. With a round-trip time of 60 ms, the
+     * median latency must be below 120 ms.
      */
-    private static void assertReadTakesOneRoundTrip(
-            Cluster cluster, Node client, List<Node> remoteServers) throws Exception {
+    private static void assertReadTakesOneRoundTrip(Cluster cluster, Node client, List<Node> remoteServers)
+            throws Exception {
         remoteServers.forEach(node -> cluster.delay(node, Duration.ofMillis(30)));
         var millis = new ArrayList<Long>();
         for (int i = 0; i < 31; i++) {
@@ -301,22 +280,17 @@ final class DatacenterFaultsIT {
         }
         cluster.heal();
         millis.sort(null);
-        System.out.printf(
-                "read with a round-trip time of 60 ms: median latency %d ms%n", millis.get(15));
+        System.out.printf("read with a round-trip time of 60 ms: median latency %d ms%n", millis.get(15));
         assertThat(millis.get(15)).isLessThan(120);
     }
 
     /**
-     * Asserts that the idle traffic between the two datacenters is below 600 bytes per second. The
-     * total is estimated as three times the traffic of {@code server}, because the local datacenter
-     * has three servers.
+     * Asserts that the idle traffic between the two datacenters is below 600 bytes per second. The total is estimated
+     * as three times the traffic of {@code server}, because the local datacenter has three servers.
      */
-    private static void assertIdleTrafficIsLow(Node server, List<Node> remoteServers)
-            throws Exception {
-        String addresses =
-                remoteServers.stream().map(Node::address).collect(Collectors.joining(", "));
-        String counterRules =
-                """
+    private static void assertIdleTrafficIsLow(Node server, List<Node> remoteServers) throws Exception {
+        String addresses = remoteServers.stream().map(Node::address).collect(Collectors.joining(", "));
+        String counterRules = """
                 add table ip line
                 add chain ip line in { type filter hook input priority 1; }
                 add chain ip line out { type filter hook output priority 1; }
@@ -327,15 +301,13 @@ final class DatacenterFaultsIT {
         remoteServers.forEach(DatacenterFaultsIT::awaitClosedSocketsDrained);
         nft(server, counterRules.replace("ADDRESSES", addresses));
         Thread.sleep(IDLE_MEASUREMENT_PERIOD);
-        long bytes =
-                Pattern.compile("bytes (\\d+)")
-                        .matcher(nft(server, "list table ip line"))
-                        .results()
-                        .mapToLong(match -> Long.parseLong(match.group(1)))
-                        .sum();
+        long bytes = Pattern.compile("bytes (\\d+)")
+                .matcher(nft(server, "list table ip line"))
+                .results()
+                .mapToLong(match -> Long.parseLong(match.group(1)))
+                .sum();
         long rate = 3 * bytes / IDLE_MEASUREMENT_PERIOD.toSeconds();
-        System.out.printf(
-                "idle WAN traffic between two datacenters of three servers: %d bytes/s%n", rate);
+        System.out.printf("idle WAN traffic between two datacenters of three servers: %d bytes/s%n", rate);
         assertThat(rate).isLessThan(600);
     }
 
@@ -343,15 +315,14 @@ final class DatacenterFaultsIT {
     private static void awaitClosedSocketsDrained(Node node) {
         var command = new ArrayList<>(node.commandPrefix());
         command.addAll(List.of("ss", "-Htn", "state", "fin-wait-1", "state", "last-ack"));
-        await().untilAsserted(
-                        () -> assertThat(Launcher.run(command, Map.of(), "").all()).isBlank());
+        await().untilAsserted(() ->
+                assertThat(Launcher.run(command, Map.of(), "").all()).isBlank());
     }
 
     private static String nft(Node node, String commands) throws IOException {
         var command = new ArrayList<>(node.commandPrefix());
         command.addAll(List.of("nft", "-f", "-"));
-        Launcher.Result result =
-                Launcher.run(command, Map.of("PATH", "/usr/sbin:/usr/bin"), commands);
+        Launcher.Result result = Launcher.run(command, Map.of("PATH", "/usr/sbin:/usr/bin"), commands);
         assertThat(result.exit()).as(result.all()).isZero();
         return result.out();
     }

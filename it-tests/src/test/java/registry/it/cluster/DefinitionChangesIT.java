@@ -62,8 +62,7 @@ final class DefinitionChangesIT {
     }
 
     /** Returns the first response that lists a passing instance. */
-    private static String awaitPassingInstance(Node server)
-            throws IOException, InterruptedException {
+    private static String awaitPassingInstance(Node server) throws IOException, InterruptedException {
         for (long index = 0; ; ) {
             var response = server.get("/v1/health/service/web?passing&wait=5s&index=" + index);
             if (!JSON.readTree(response.body()).isEmpty()) {
@@ -86,9 +85,9 @@ final class DefinitionChangesIT {
     }
 
     private static void awaitChecks(Node server, String... ids) {
-        await().untilAsserted(() ->
-                assertThat(server.getJson("/v1/health/service/web").findValuesAsText("CheckID"))
-                        .filteredOn(id -> !id.equals("serfHealth"))
-                        .containsExactlyInAnyOrder(ids));
+        await().untilAsserted(() -> assertThat(
+                        server.getJson("/v1/health/service/web").findValuesAsText("CheckID"))
+                .filteredOn(id -> !id.equals("serfHealth"))
+                .containsExactlyInAnyOrder(ids));
     }
 }

@@ -13,22 +13,21 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Compares service discovery responses with the instances that are really alive. This class
- * performs no I/O; {@link DiscoveryWorkload} supplies the responses. An instance is identified by
- * its IP address. The checker enforces four rules:
+ * Compares service discovery responses with the instances that are really alive. This class performs no I/O;
+ * {@link DiscoveryWorkload} supplies the responses. An instance is identified by its IP address. The checker enforces
+ * four rules:
  *
  * <ol>
- *   <li><b>Convergence.</b> Each call to {@link #expect} starts a deadline. After the deadline,
- *       every agent that can reach a quorum must list exactly the live instances. A failed query is
- *       ignored if the latest response to the same query was correct.
- *   <li><b>One cluster.</b> A response must never come from another cluster. It must list only
- *       instances that were passed to {@link #addInstance}. After {@link #requireMarker}, it must
- *       also list the marker, which is an instance that is registered only in the cluster under
- *       test.
- *   <li><b>Accurate staleness.</b> A response must not claim to be fresher than it is. An index
- *       becomes outdated when any agent returns a higher index. A response with an outdated index
- *       must report its age in {@code X-Consul-LastContact}. The age must be at least the time
- *       since the index became outdated, minus a tolerance.
+ *   <li><b>Convergence.</b> Each call to {@link #expect} starts a deadline. After the deadline, every agent that can
+ *       reach a quorum must list exactly the live instances. A failed query is ignored if the latest response to the
+ *       same query was correct.
+ *   <li><b>One cluster.</b> A response must never come from another cluster. It must list only instances that were
+ *       passed to {@link #addInstance}. After {@link #requireMarker}, it must also list the marker, which is an
+ *       instance that is registered only in the cluster under test.
+ *   <li><b>Accurate staleness.</b> A response must not claim to be fresher than it is. An index becomes outdated when
+ *       any agent returns a higher index. A response with an outdated index must report its age in
+ *       {@code X-Consul-LastContact}. The age must be at least the time since the index became outdated, minus a
+ *       tolerance.
  *   <li><b>No revival.</b> After {@link #setDead}, no response may list such an instance.
  * </ol>
  *
@@ -66,28 +65,24 @@ final class DiscoveryChecker {
      * @param passing the instances that these agents must list
      * @param unspecified the instances that these agents may either list or omit
      */
-    record Expectation(
-            String fault, Set<String> agents, Set<String> passing, Set<String> unspecified) {}
+    record Expectation(String fault, Set<String> agents, Set<String> passing, Set<String> unspecified) {}
 
     private final Duration deadline;
     private final Duration ageTolerance;
     private final Set<String> knownInstances = new TreeSet<>();
 
     /**
-     * The time at which each index was first seen in a response. An index is recorded only if it is
-     * higher than all earlier ones.
+     * The time at which each index was first seen in a response. An index is recorded only if it is higher than all
+     * earlier ones.
      */
     private final NavigableMap<Long, Long> indexSeenAt = new TreeMap<>();
 
-    /**
-     * For each source that has not converged, a description of what is wrong with its latest
-     * response.
-     */
+    /** For each source that has not converged, a description of what is wrong with its latest response. */
     private final Map<Source, String> pending = new HashMap<>();
 
     /**
-     * The message of the first violation for each combination of rule and source. Later violations
-     * of the same combination are not recorded.
+     * The message of the first violation for each combination of rule and source. Later violations of the same
+     * combination are not recorded.
      */
     private final Map<List<Object>, String> violations = new LinkedHashMap<>();
 
@@ -102,8 +97,8 @@ final class DiscoveryChecker {
      * Creates a checker with no instances and no expectation.
      *
      * @param deadline how long responses may be wrong after a fault starts or ends
-     * @param ageTolerance how much a response may understate its age. The tolerance allows for the
-     *     heartbeat interval and for scheduling delays.
+     * @param ageTolerance how much a response may understate its age. The tolerance allows for the heartbeat interval
+     *     and for scheduling delays.
      */
     DiscoveryChecker(Duration deadline, Duration ageTolerance) {
         this.deadline = deadline;
@@ -116,8 +111,8 @@ final class DiscoveryChecker {
     }
 
     /**
-     * Sets the marker, an instance that is registered only in the cluster under test. The response
-     * to every query that is sent at or after {@code now} must list the marker.
+     * Sets the marker, an instance that is registered only in the cluster under test. The response to every query that
+     * is sent at or after {@code now} must list the marker.
      */
     synchronized void requireMarker(String instance, long now) {
         marker = instance;
@@ -149,25 +144,22 @@ final class DiscoveryChecker {
     }
 
     /**
-     * Returns whether every agent in the current expectation has returned the correct instances in
-     * its latest response to each kind of query.
+     * Returns whether every agent in the current expectation has returned the correct instances in its latest response
+     * to each kind of query.
      */
     synchronized boolean hasConverged() {
         return pending.isEmpty();
     }
 
     /**
-     * Records a violation for each source that has not converged. This also covers sources whose
-     * query hangs and therefore never produces a response to check.
+     * Records a violation for each source that has not converged. This also covers sources whose query hangs and
+     * therefore never produces a response to check.
      */
     synchronized void reportPending(long now) {
         pending.keySet().forEach(source -> reportDivergence(source, now));
     }
 
-    /**
-     * Checks a successful response against the four rules in the class comment, and records any
-     * violation.
-     */
+    /** Checks a successful response against the four rules in the class comment, and records any violation. */
     synchronized void onResponse(Source source, long sent, long received, Response response) {
         if (checkCluster(source, sent, response) && source.query() != Query.DNS) {
             checkAge(source, sent, response);
@@ -175,11 +167,9 @@ final class DiscoveryChecker {
                 indexSeenAt.put(response.index(), received);
             }
         }
-        if (sent - deadSince >= 0
-                && deadInstances.stream().anyMatch(response.passing()::contains)) {
+        if (sent - deadSince >= 0 && deadInstances.stream().anyMatch(response.passing()::contains)) {
             violations.putIfAbsent(
-                    List.of("revival", source),
-                    "%s lists the dead instance %s again".formatted(source, deadInstances));
+                    List.of("revival", source), "%s lists the dead instance %s again".formatted(source, deadInstances));
         }
         if (!isExpected(source, sent)) {
             return;
@@ -190,16 +180,13 @@ final class DiscoveryChecker {
         if (dead.isEmpty() && missing.isEmpty()) {
             pending.remove(source);
         } else {
-            diverged(
-                    source,
-                    sent,
-                    "dead but passing: %s, alive but missing: %s".formatted(dead, missing));
+            diverged(source, sent, "dead but passing: %s, alive but missing: %s".formatted(dead, missing));
         }
     }
 
     /**
-     * Records a failed query as a divergence if the source is expected to converge and has not done
-     * so yet. Otherwise, ignores the failure.
+     * Records a failed query as a divergence if the source is expected to converge and has not done so yet. Otherwise,
+     * ignores the failure.
      */
     synchronized void onError(Source source, long sent, String error) {
         if (isExpected(source, sent) && pending.containsKey(source)) {
@@ -212,9 +199,9 @@ final class DiscoveryChecker {
     }
 
     /**
-     * Returns whether the response comes from the cluster under test. Records a violation if the
-     * response lists an unknown instance. For a query sent at or after {@code markerRequiredSince},
-     * the response must also list the marker instance that identifies this cluster.
+     * Returns whether the response comes from the cluster under test. Records a violation if the response lists an
+     * unknown instance. For a query sent at or after {@code markerRequiredSince}, the response must also list the
+     * marker instance that identifies this cluster.
      */
     private boolean checkCluster(Source source, long sent, Response response) {
         Set<String> foreign = difference(response.passing(), knownInstances);
@@ -228,8 +215,7 @@ final class DiscoveryChecker {
             report(
                     "cluster",
                     source,
-                    "did not list the marker %s of its own cluster: %s"
-                            .formatted(marker, response.passing()));
+                    "did not list the marker %s of its own cluster: %s".formatted(marker, response.passing()));
             return false;
         }
         return true;
@@ -246,17 +232,12 @@ final class DiscoveryChecker {
                     "age",
                     source,
                     "understated its age: reported %d ms, but index %d had been outdated for %d ms"
-                            .formatted(
-                                    response.age().toMillis(),
-                                    response.index(),
-                                    outdatedFor.toMillis()));
+                            .formatted(response.age().toMillis(), response.index(), outdatedFor.toMillis()));
         }
     }
 
     private boolean isExpected(Source source, long sent) {
-        return expectation != null
-                && expectation.agents().contains(source.agent())
-                && sent - expectedSince >= 0;
+        return expectation != null && expectation.agents().contains(source.agent()) && sent - expectedSince >= 0;
     }
 
     private void diverged(Source source, long sent, String problem) {
@@ -271,13 +252,11 @@ final class DiscoveryChecker {
         report(
                 "convergence",
                 source,
-                "was wrong %d s after %s: %s"
-                        .formatted(seconds, expectation.fault(), pending.get(source)));
+                "was wrong %d s after %s: %s".formatted(seconds, expectation.fault(), pending.get(source)));
     }
 
     private void report(String rule, Source source, String problem) {
-        violations.putIfAbsent(
-                List.of(rule, source), "%s %s (at %s)".formatted(source, problem, Instant.now()));
+        violations.putIfAbsent(List.of(rule, source), "%s %s (at %s)".formatted(source, problem, Instant.now()));
     }
 
     private static Set<String> difference(Set<String> all, Set<String> excluded) {

@@ -19,8 +19,7 @@ final class DiscoveryCheckerTest {
     private static final Source LEADER = new Source("s1", Query.HEALTH);
     private static final Source STALE = new Source("s2", Query.STALE_HEALTH);
 
-    private final DiscoveryChecker checker =
-            new DiscoveryChecker(Duration.ofSeconds(15), Duration.ofSeconds(3));
+    private final DiscoveryChecker checker = new DiscoveryChecker(Duration.ofSeconds(15), Duration.ofSeconds(3));
 
     @BeforeEach
     void startFaultAtTimeZero() {
@@ -162,8 +161,7 @@ final class DiscoveryCheckerTest {
 
     private void expectAt(int second) {
         checker.expect(
-                new Expectation("FAULT", Set.of("c1"), Set.of("marker", "alive"), Set.of("either")),
-                nanos(second));
+                new Expectation("FAULT", Set.of("c1"), Set.of("marker", "alive"), Set.of("either")), nanos(second));
     }
 
     private void respond(Source source, int second, String... passing) {

@@ -30,10 +30,9 @@ import registry.it.cluster.DiscoveryChecker.Response;
 import registry.it.cluster.DiscoveryChecker.Source;
 
 /**
- * A workload that verifies service discovery. It runs one instance of the service {@code web} on
- * every node. It queries every agent through DNS and the health API, and passes the responses to a
- * {@link DiscoveryChecker}. Each instance is a TCP listener in this JVM, so the test knows which
- * instances are alive.
+ * A workload that verifies service discovery. It runs one instance of the service {@code web} on every node. It queries
+ * every agent through DNS and the health API, and passes the responses to a {@link DiscoveryChecker}. Each instance is
+ * a TCP listener in this JVM, so the test knows which instances are alive.
  *
  * <p>Only the test thread may call the methods of this class.
  */
@@ -41,25 +40,18 @@ final class DiscoveryWorkload extends Workload {
     private static final int PORT = 8080;
 
     /**
-     * The definition of the service {@code web}. Every node must have this definition in its {@code
-     * service} configuration key.
+     * The definition of the service {@code web}. Every node must have this definition in its {@code service}
+     * configuration key.
      */
     static final Map<String, Object> SERVICE =
-            Map.of(
-                    "name",
-                    "web",
-                    "port",
-                    PORT,
-                    "check",
-                    Map.of("tcp", "127.0.0.1:" + PORT, "interval", "1s"));
+            Map.of("name", "web", "port", PORT, "check", Map.of("tcp", "127.0.0.1:" + PORT, "interval", "1s"));
 
     /**
-     * The definition of the service {@code web} for agents of other clusters. It sets an explicit
-     * address that no node of the cluster under test has. The checker can therefore recognize the
-     * instance as foreign even if its agent has taken over the address of such a node.
+     * The definition of the service {@code web} for agents of other clusters. It sets an explicit address that no node
+     * of the cluster under test has. The checker can therefore recognize the instance as foreign even if its agent has
+     * taken over the address of such a node.
      */
-    static final Map<String, Object> FOREIGN_SERVICE =
-            Map.of("name", "web", "address", "192.0.2.1");
+    static final Map<String, Object> FOREIGN_SERVICE = Map.of("name", "web", "address", "192.0.2.1");
 
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(3);
     private static final Duration QUERY_INTERVAL = Duration.ofMillis(250);
@@ -85,9 +77,7 @@ final class DiscoveryWorkload extends Workload {
                 addWorker(node.client().agent(), client -> query(node, client, query));
             }
         }
-        cluster.servers()
-                .forEach(server ->
-                        addWorker(server.client().agent(), DiscoveryWorkload::advanceIndex));
+        cluster.servers().forEach(server -> addWorker(server.client().agent(), DiscoveryWorkload::advanceIndex));
     }
 
     long responses() {
@@ -96,8 +86,7 @@ final class DiscoveryWorkload extends Workload {
 
     /** Starts every instance that is not alive. */
     void startInstances() {
-        cluster.nodes()
-                .forEach(node -> liveInstances.computeIfAbsent(node, DiscoveryWorkload::listen));
+        cluster.nodes().forEach(node -> liveInstances.computeIfAbsent(node, DiscoveryWorkload::listen));
     }
 
     /** Stops the node's instance, as if its process had crashed. */
@@ -115,42 +104,37 @@ final class DiscoveryWorkload extends Workload {
     }
 
     /**
-     * Registers a new marker instance through the given server. Responses do not have to list the
-     * instance until {@link #requireMarker} is called.
+     * Registers a new marker instance through the given server. Responses do not have to list the instance until
+     * {@link #requireMarker} is called.
      */
     void addMarker(Node server) {
         String address = "198.51.100." + (markers.size() + 1);
-        byte[] registration =
-                """
+        byte[] registration = """
                 {"Node": "marker-%d", "Address": "%s", "Service": {"Service": "web"}}
-                """
-                        .formatted(markers.size() + 1, address)
-                        .getBytes(UTF_8);
+                """.formatted(markers.size() + 1, address).getBytes(UTF_8);
         checker.addInstance(address);
         markers.add(address);
         await().ignoreExceptionsInstanceOf(IOException.class)
-                .until(() ->
-                        server.client()
-                                .put("/v1/catalog/register", registration, QUERY_TIMEOUT)
-                                .isOk());
+                .until(() -> server.client()
+                        .put("/v1/catalog/register", registration, QUERY_TIMEOUT)
+                        .isOk());
     }
 
     /**
-     * Requires all later responses to list the instance that {@link #addMarker} registered most
-     * recently. Call {@link #awaitConvergence} first, so that the instance has reached all agents.
+     * Requires all later responses to list the instance that {@link #addMarker} registered most recently. Call
+     * {@link #awaitConvergence} first, so that the instance has reached all agents.
      */
     void requireMarker() {
         checker.requireMarker(markers.getLast(), System.nanoTime());
     }
 
     /**
-     * Declares which agents can currently reach a quorum, and restarts the convergence deadline.
-     * Agents that are in neither collection must be running and able to reach a quorum.
+     * Declares which agents can currently reach a quorum, and restarts the convergence deadline. Agents that are in
+     * neither collection must be running and able to reach a quorum.
      *
      * @param fault a description of the current phase of the test, for violation messages
      * @param disconnected the agents that are stopped or cannot reach a quorum
-     * @param unspecified the agents whose state is unknown. Their instances may be listed or
-     *     omitted.
+     * @param unspecified the agents whose state is unknown. Their instances may be listed or omitted.
      */
     void expect(String fault, Collection<Node> disconnected, Collection<Node> unspecified) {
         var agents = new TreeSet<String>();
@@ -171,8 +155,8 @@ final class DiscoveryWorkload extends Workload {
     }
 
     /**
-     * Stops checking that responses converge on the expected instances. Call this while a fault is
-     * being injected or removed.
+     * Stops checking that responses converge on the expected instances. Call this while a fault is being injected or
+     * removed.
      */
     void expectNothing() {
         checker.expectNothing();
@@ -207,18 +191,15 @@ final class DiscoveryWorkload extends Workload {
 
     private static ServerSocketChannel listen(Node node) {
         ServerSocketChannel listener = node.listen(PORT);
-        Thread.ofPlatform()
-                .daemon()
-                .name("instance-" + node)
-                .start(() -> {
-                    try {
-                        while (true) {
-                            listener.accept().close();
-                        }
-                    } catch (IOException closed) {
-                        // The instance was stopped.
-                    }
-                });
+        Thread.ofPlatform().daemon().name("instance-" + node).start(() -> {
+            try {
+                while (true) {
+                    listener.accept().close();
+                }
+            } catch (IOException closed) {
+                // The instance was stopped.
+            }
+        });
         return listener;
     }
 
@@ -226,12 +207,11 @@ final class DiscoveryWorkload extends Workload {
         var source = new Source(node.name(), query);
         long sent = System.nanoTime();
         try {
-            Response response =
-                    switch (query) {
-                        case HEALTH -> queryHealth(client, "");
-                        case STALE_HEALTH -> queryHealth(client, "&stale");
-                        case DNS -> queryDns(node);
-                    };
+            Response response = switch (query) {
+                case HEALTH -> queryHealth(client, "");
+                case STALE_HEALTH -> queryHealth(client, "&stale");
+                case DNS -> queryDns(node);
+            };
             checker.onResponse(source, sent, System.nanoTime(), response);
             responses.incrementAndGet();
         } catch (IOException e) {
@@ -258,24 +238,21 @@ final class DiscoveryWorkload extends Workload {
     private static Response queryDns(Node node) throws IOException {
         try (DatagramSocket socket = node.openDnsSocket()) {
             Set<String> passing = new TreeSet<>();
-            Dns.lookup(socket, "web.service.consul", QUERY_TIMEOUT)
-                    .forEach(record -> passing.add(record.address()));
+            Dns.lookup(socket, "web.service.consul", QUERY_TIMEOUT).forEach(record -> passing.add(record.address()));
             return new Response(passing, 0, Duration.ZERO);
         }
     }
 
     /**
-     * Updates an instance whose check is always critical. This advances the service's index without
-     * changing the set of passing instances.
+     * Updates an instance whose check is always critical. This advances the service's index without changing the set of
+     * passing instances.
      */
     private static void advanceIndex(RegistryClient client) throws InterruptedException {
-        String registration =
-                """
+        String registration = """
                 {"Node": "ticker", "Address": "203.0.113.1",
                  "Service": {"Service": "web", "Meta": {"tick": "%d"}},
                  "Check": {"Name": "never", "Status": "critical"}}
-                """
-                        .formatted(System.nanoTime());
+                """.formatted(System.nanoTime());
         try {
             client.put("/v1/catalog/register", registration.getBytes(UTF_8), QUERY_TIMEOUT);
         } catch (IOException e) {

@@ -22,12 +22,11 @@ import org.awaitility.core.ConditionTimeoutException;
 import registry.common.client.RegistryClient;
 
 /**
- * A workload that verifies that every acknowledged write took effect. It writes new keys, and
- * registers and deregisters local services, through every agent.
+ * A workload that verifies that every acknowledged write took effect. It writes new keys, and registers and deregisters
+ * local services, through every agent.
  *
- * <p>When the results are verified, all acknowledged keys must already be present. Service changes
- * may take up to 60 more seconds to appear, because agents sync them to the catalog through
- * anti-entropy.
+ * <p>When the results are verified, all acknowledged keys must already be present. Service changes may take up to 60
+ * more seconds to appear, because agents sync them to the catalog through anti-entropy.
  */
 final class DurabilityWorkload extends Workload {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(4);
@@ -69,8 +68,8 @@ final class DurabilityWorkload extends Workload {
     }
 
     /**
-     * Returns the number of acknowledged writes that this workload still tracks. A deregistered
-     * service counts as two writes: its registration and its deregistration.
+     * Returns the number of acknowledged writes that this workload still tracks. A deregistered service counts as two
+     * writes: its registration and its deregistration.
      */
     long count() {
         return keys.size() + services.size() + 2L * deregisteredIds.size();
@@ -81,8 +80,7 @@ final class DurabilityWorkload extends Workload {
         services.values().removeIf(agent::equals);
     }
 
-    private void write(RegistryClient client, Deque<String> registeredIds)
-            throws InterruptedException {
+    private void write(RegistryClient client, Deque<String> registeredIds) throws InterruptedException {
         long number = sequence.incrementAndGet();
         if (number % 4 != 0) {
             String key = "acknowledged/" + number;
@@ -106,8 +104,7 @@ final class DurabilityWorkload extends Workload {
         LockSupport.parkNanos(requestInterval.toNanos());
     }
 
-    private static Result put(RegistryClient client, String path, String body)
-            throws InterruptedException {
+    private static Result put(RegistryClient client, String path, String body) throws InterruptedException {
         try {
             if (client.put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT).status() == 200) {
                 return Result.ACKNOWLEDGED;
@@ -158,8 +155,7 @@ final class DurabilityWorkload extends Workload {
                 .forEach(id -> violations.add(id + " was acknowledged but is missing"));
         deregisteredIds.stream()
                 .filter(present::contains)
-                .forEach(
-                        id -> violations.add(id + " was deregistered but is still in the catalog"));
+                .forEach(id -> violations.add(id + " was deregistered but is still in the catalog"));
         return violations;
     }
 

@@ -15,7 +15,8 @@ import registry.test.TestClusterExtension;
 
 @Tag("core")
 final class ExampleIT {
-    @RegisterExtension static final TestClusterExtension cluster = TestClusterExtension.of(3);
+    @RegisterExtension
+    static final TestClusterExtension cluster = TestClusterExtension.of(3);
 
     @BeforeEach
     void resetCluster() {

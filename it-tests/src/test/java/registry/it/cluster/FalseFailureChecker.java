@@ -20,8 +20,8 @@ import registry.common.client.RegistryClient;
 import registry.it.Cluster;
 
 /**
- * A workload that detects healthy nodes that are wrongly marked as failed. Unless an injected fault
- * affects a node, the node must stay in the catalog with a passing {@code serfHealth} check.
+ * A workload that detects healthy nodes that are wrongly marked as failed. Unless an injected fault affects a node, the
+ * node must stay in the catalog with a passing {@code serfHealth} check.
  */
 final class FalseFailureChecker extends Workload {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(4);
@@ -33,8 +33,8 @@ final class FalseFailureChecker extends Workload {
     private final AtomicLong pollCount = new AtomicLong();
 
     /**
-     * The description of each violation, mapped to the time at which it was first seen. The time
-     * helps to find the cause in the agents' logs.
+     * The description of each violation, mapped to the time at which it was first seen. The time helps to find the
+     * cause in the agents' logs.
      */
     private final Map<String, LocalTime> violations = new ConcurrentSkipListMap<>();
 
@@ -93,8 +93,7 @@ final class FalseFailureChecker extends Workload {
             missing.removeAll(affectedNodes());
             for (String name : missing) {
                 violations.putIfAbsent(
-                        "%s was falsely marked as failed, as seen from %s"
-                                .formatted(name, observer),
+                        "%s was falsely marked as failed, as seen from %s".formatted(name, observer),
                         LocalTime.now(ZoneId.systemDefault()));
             }
         } catch (IOException e) {

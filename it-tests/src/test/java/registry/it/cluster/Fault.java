@@ -28,9 +28,7 @@ enum Fault {
     HUNG_CLIENT_DISK(Effect.CONNECTED),
     HUNG_FOLLOWER_DISK(Effect.CONNECTED),
     HUNG_LEADER_DISK(Effect.CONNECTED),
-    /**
-     * One agent is in a crash loop: it exits during startup, and a supervisor keeps restarting it.
-     */
+    /** One agent is in a crash loop: it exits during startup, and a supervisor keeps restarting it. */
     CRASH_LOOP(Effect.DISCONNECTED),
     /** All hosts lose power, and one stays off. */
     POWER_CUT_ONE_STAYS_OFF(Effect.DISCONNECTED),
@@ -41,13 +39,13 @@ enum Fault {
     /** A node dies, and an agent of a second cluster starts at its address. */
     REUSED_ADDRESS(Effect.DISCONNECTED),
     /**
-     * A server that has the data of another cluster joins the cluster under test. Two of the three
-     * original servers are then killed.
+     * A server that has the data of another cluster joins the cluster under test. Two of the three original servers are
+     * then killed.
      */
     STRAY_SERVER(Effect.NO_QUORUM),
     /**
-     * All servers are killed, and one of them is recovered with {@code peers.json}. The other two
-     * then start again with their old data.
+     * All servers are killed, and one of them is recovered with {@code peers.json}. The other two then start again with
+     * their old data.
      */
     OLD_SERVERS_RETURN(Effect.DISCONNECTED);
 
@@ -55,10 +53,7 @@ enum Fault {
     enum Effect {
         /** The victims keep running and can reach a quorum. */
         CONNECTED,
-        /**
-         * The victims are stopped or cut off from the quorum. All other agents can reach the
-         * quorum.
-         */
+        /** The victims are stopped or cut off from the quorum. All other agents can reach the quorum. */
         DISCONNECTED,
         /** The victims may keep running or exit. */
         MAY_EXIT,
@@ -82,8 +77,8 @@ enum Fault {
     }
 
     /**
-     * Returns whether the fault is designed to test service discovery. Unless such a fault causes a
-     * loss of quorum, it stays active until all connected agents list the correct instances.
+     * Returns whether the fault is designed to test service discovery. Unless such a fault causes a loss of quorum, it
+     * stays active until all connected agents list the correct instances.
      */
     boolean targetsDiscovery() {
         return switch (this) {
@@ -96,8 +91,7 @@ enum Fault {
                     RESTART_WITHOUT_QUORUM,
                     REUSED_ADDRESS,
                     STRAY_SERVER,
-                    OLD_SERVERS_RETURN ->
-                    true;
+                    OLD_SERVERS_RETURN -> true;
             default -> false;
         };
     }

@@ -20,26 +20,23 @@ import registry.it.NodeLogs;
 import registry.it.Soak;
 
 /**
- * Kills and restarts members while other members are frozen. When the frozen members resume, they
- * still list the killed processes as alive. This outdated state must not cause a name conflict that
- * makes a restarted agent exit.
+ * Kills and restarts members while other members are frozen. When the frozen members resume, they still list the killed
+ * processes as alive. This outdated state must not cause a name conflict that makes a restarted agent exit.
  */
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
 final class FreezeAfterRestartIT {
-    /**
-     * The duration of a freeze, which is long enough for the other members to mark a frozen member
-     * as failed.
-     */
+    /** The duration of a freeze, which is long enough for the other members to mark a frozen member as failed. */
     private static final Duration FREEZE_DURATION = Duration.ofSeconds(8);
 
     /**
-     * How long the test waits after each round before it checks that no agent has exited. An agent
-     * with an unresolved node name conflict would exit within this time.
+     * How long the test waits after each round before it checks that no agent has exited. An agent with an unresolved
+     * node name conflict would exit within this time.
      */
     private static final Duration NAME_CONFLICT_TIMEOUT = Duration.ofSeconds(12);
 
-    @AutoClose private static Cluster cluster;
+    @AutoClose
+    private static Cluster cluster;
 
     @BeforeAll
     static void start() {
@@ -80,8 +77,8 @@ final class FreezeAfterRestartIT {
     }
 
     /**
-     * Runs one round and returns how long membership took to converge. The time is measured from
-     * the moment when the frozen members have resumed and the restarted agents are ready.
+     * Runs one round and returns how long membership took to converge. The time is measured from the moment when the
+     * frozen members have resumed and the restarted agents are ready.
      */
     private static Duration runRound(List<Node> killed, List<Node> frozen, RestartTime restart) {
         if (restart == RestartTime.BEFORE_FREEZE) {
@@ -92,8 +89,7 @@ final class FreezeAfterRestartIT {
         } else {
             frozen.forEach(Node::pause);
             cluster.kill(killed);
-            long restartDelayNanos =
-                    restart == RestartTime.AT_START_OF_FREEZE ? 0 : FREEZE_DURATION.toNanos() / 2;
+            long restartDelayNanos = restart == RestartTime.AT_START_OF_FREEZE ? 0 : FREEZE_DURATION.toNanos() / 2;
             LockSupport.parkNanos(restartDelayNanos);
             killed.forEach(Node::spawn);
             LockSupport.parkNanos(FREEZE_DURATION.toNanos() - restartDelayNanos);

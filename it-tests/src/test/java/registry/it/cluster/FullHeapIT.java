@@ -24,8 +24,7 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * Verifies that servers reject new data before their heap is exhausted, and can load all accepted
- * data after a restart.
+ * Verifies that servers reject new data before their heap is exhausted, and can load all accepted data after a restart.
  */
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
@@ -43,10 +42,7 @@ final class FullHeapIT {
             smallHeapServer.agent().environment("REGISTRY_HEAP", "96m");
             cluster.restart(cluster.nodes());
             RegistryClient client = cluster.node("c1").client();
-            cluster.node("c1")
-                    .put(
-                            "/v1/agent/service/register",
-                            "{\"Name\": \"web\", \"Check\": {\"TTL\": \"1h\"}}");
+            cluster.node("c1").put("/v1/agent/service/register", "{\"Name\": \"web\", \"Check\": {\"TTL\": \"1h\"}}");
 
             var value = new byte[VALUE_BYTES];
             new Random(1).nextBytes(value);
@@ -81,14 +77,12 @@ final class FullHeapIT {
             smallHeapServer.agent().environment("REGISTRY_HEAP", "96m");
             smallHeapServer.restart();
             // A server that is still starting refuses the connection or responds without JSON.
-            await().ignoreExceptionsInstanceOf(IOException.class)
-                    .untilAsserted(() -> {
-                        for (Node server : cluster.servers()) {
-                            String keys = server.get("/v1/kv/fill/?keys&stale").text();
-                            assertThat(JSON.readValue(keys, String[].class))
-                                    .containsAll(acceptedKeys);
-                        }
-                    });
+            await().ignoreExceptionsInstanceOf(IOException.class).untilAsserted(() -> {
+                for (Node server : cluster.servers()) {
+                    String keys = server.get("/v1/kv/fill/?keys&stale").text();
+                    assertThat(JSON.readValue(keys, String[].class)).containsAll(acceptedKeys);
+                }
+            });
 
             client.send("DELETE", "/v1/kv/fill/?recurse", new byte[0], TIMEOUT);
             await().until(() -> client.put("/v1/kv/fill/new", value, TIMEOUT).isOk());
@@ -104,21 +98,16 @@ final class FullHeapIT {
             var checks = Collections.nCopies(8, Map.of("TTL", "24h"));
             List<String> accepted = new ArrayList<>();
             while (true) {
-                byte[] service =
-                        JSON.writeValueAsBytes(
-                                Map.of("Name", "s" + accepted.size(), "Checks", checks));
-                RegistryClient.Response response =
-                        agent.client().put("/v1/agent/service/register", service, TIMEOUT);
+                byte[] service = JSON.writeValueAsBytes(Map.of("Name", "s" + accepted.size(), "Checks", checks));
+                RegistryClient.Response response = agent.client().put("/v1/agent/service/register", service, TIMEOUT);
                 if (!response.isOk()) {
-                    assertThat(response.text())
-                            .contains("not enough heap memory", "raise REGISTRY_HEAP");
+                    assertThat(response.text()).contains("not enough heap memory", "raise REGISTRY_HEAP");
                     break;
                 }
                 accepted.add("s" + accepted.size());
             }
             String update =
-                    JSON.writeValueAsString(
-                            Map.of("Status", "passing", "Output", "\u0100" + "a".repeat(5_000)));
+                    JSON.writeValueAsString(Map.of("Status", "passing", "Output", "\u0100" + "a".repeat(5_000)));
             for (String service : accepted) {
                 for (int n = 1; n <= checks.size(); n++) {
                     agent.put("/v1/agent/check/update/service:" + service + ":" + n, update);

@@ -26,7 +26,8 @@ final class GossipSoakIT {
     private static final int MEMBERS = 10;
 
     private static Cluster start() {
-        Cluster cluster = Cluster.of(3).clients(MEMBERS - 3).with("encrypt", GOSSIP_KEY).start();
+        Cluster cluster =
+                Cluster.of(3).clients(MEMBERS - 3).with("encrypt", GOSSIP_KEY).start();
         Assumptions.assumeTrue(cluster.hasNetwork());
         cluster.awaitMembers(MEMBERS);
         return cluster;
@@ -45,10 +46,7 @@ final class GossipSoakIT {
         return others;
     }
 
-    /**
-     * Verifies that no running member is marked as failed when UDP is blocked or up to 30% of
-     * packets are lost.
-     */
+    /** Verifies that no running member is marked as failed when UDP is blocked or up to 30% of packets are lost. */
     @Test
     void packetLossCausesNoFalseFailures() {
         try (Cluster cluster = start()) {
@@ -73,9 +71,8 @@ final class GossipSoakIT {
     }
 
     /**
-     * Measures failure detection time. In each round, one client agent is killed, restarted and
-     * then frozen, and no other member may be marked as failed. Every second round also drops 20%
-     * of packets.
+     * Measures failure detection time. In each round, one client agent is killed, restarted and then frozen, and no
+     * other member may be marked as failed. Every second round also drops 20% of packets.
      */
     @Test
     void detectsKilledAndFrozenMembersWithoutFalseFailures() throws Exception {
@@ -90,27 +87,23 @@ final class GossipSoakIT {
                 var observations = new MembershipObservations(cluster);
                 long startNanos = System.nanoTime();
                 victim.agent().process().destroyForcibly();
-                killDetectionTimes.add(
-                        MembershipObservations.awaitStatus(
-                                others, victim.name(), MembershipObservations.FAILED, startNanos));
+                killDetectionTimes.add(MembershipObservations.awaitStatus(
+                        others, victim.name(), MembershipObservations.FAILED, startNanos));
                 victim.kill();
                 victim.restart();
                 cluster.awaitMembers(MEMBERS);
                 sleep(SETTLE_DELAY);
                 startNanos = System.nanoTime();
                 victim.pause();
-                freezeDetectionTimes.add(
-                        MembershipObservations.awaitStatus(
-                                others, victim.name(), MembershipObservations.FAILED, startNanos));
+                freezeDetectionTimes.add(MembershipObservations.awaitStatus(
+                        others, victim.name(), MembershipObservations.FAILED, startNanos));
                 victim.resume();
                 cluster.awaitMembers(MEMBERS);
                 sleep(SETTLE_DELAY);
                 assertThat(observations.failedOrLeftMembers().keySet()).isSubsetOf(victim.name());
             }
             report("time until all members detect kill -9 (ms)", sortedMillis(killDetectionTimes));
-            report(
-                    "time until all members detect a freeze (ms)",
-                    sortedMillis(freezeDetectionTimes));
+            report("time until all members detect a freeze (ms)", sortedMillis(freezeDetectionTimes));
             assertThat(sortedMillis(killDetectionTimes).get(killDetectionTimes.size() / 2))
                     .isLessThan(13_000L);
             assertThat(sortedMillis(freezeDetectionTimes).getLast()).isLessThan(12_000L);

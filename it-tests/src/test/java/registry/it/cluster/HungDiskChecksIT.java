@@ -34,19 +34,19 @@ final class HungDiskChecksIT {
     void clientAndServerReportFailuresWhileTheirDisksHang() throws Exception {
         // With one carrier thread, any virtual thread that blocks on the disk stops all others.
         String oneCarrier = "-XX:ActiveProcessorCount=2 -Djdk.virtualThreadScheduler.parallelism=1";
-        try (Cluster cluster =
-                Cluster.of(3)
-                        .clients(1)
-                        .disks(128)
-                        .environment("REGISTRY_JAVA_OPTS", oneCarrier)
-                        .prepare()) {
+        try (Cluster cluster = Cluster.of(3)
+                .clients(1)
+                .disks(128)
+                .environment("REGISTRY_JAVA_OPTS", oneCarrier)
+                .prepare()) {
             assumeTrue(cluster.hasNetwork());
             for (Node node : cluster.nodes()) {
                 node.agent().reconfigure("log_file", node.agent().dataDir() + ".log");
             }
             cluster.restart(cluster.nodes());
             Node leader = cluster.awaitLeader();
-            List<Node> followers = cluster.servers().stream().filter(s -> s != leader).toList();
+            List<Node> followers =
+                    cluster.servers().stream().filter(s -> s != leader).toList();
             List<Node> hung = List.of(cluster.node("c1"), followers.getFirst());
             Node observer = followers.getLast();
 
@@ -74,17 +74,12 @@ final class HungDiskChecksIT {
             transferLeadership(leader, observer);
             for (Node node : hung) {
                 node.put("/v1/agent/check/pass/service:reported", "");
-                await().until(
-                                () -> statuses(observer, node).get("service:reported"),
-                                "passing"::equals);
+                await().until(() -> statuses(observer, node).get("service:reported"), "passing"::equals);
             }
 
-            assertThat(blockedWrites)
-                    .as("writes acknowledged without a sync")
-                    .noneMatch(Future::isDone);
+            assertThat(blockedWrites).as("writes acknowledged without a sync").noneMatch(Future::isDone);
             hung.forEach(Node::resumeDisk);
-            assertThat(blockedWrites)
-                    .allSatisfy(write -> assertThat(write).succeedsWithin(WAIT_TIMEOUT));
+            assertThat(blockedWrites).allSatisfy(write -> assertThat(write).succeedsWithin(WAIT_TIMEOUT));
         }
     }
 
@@ -93,14 +88,12 @@ final class HungDiskChecksIT {
         String id = self.at("/Config/NodeID").asText();
         // A transfer fails if the target does not respond within the election timeout. The target
         // may also have become the leader through an election or an attempt that timed out.
-        await().pollDelay(Duration.ZERO)
-                .untilAsserted(() -> {
-                    Launcher.Result result =
-                            from.cli("operator", "raft", "transfer-leader", "-id=" + id);
-                    if (!result.all().contains("is already the leader")) {
-                        assertThat(result.exit()).as(result.all()).isZero();
-                    }
-                });
+        await().pollDelay(Duration.ZERO).untilAsserted(() -> {
+            Launcher.Result result = from.cli("operator", "raft", "transfer-leader", "-id=" + id);
+            if (!result.all().contains("is already the leader")) {
+                assertThat(result.exit()).as(result.all()).isZero();
+            }
+        });
     }
 
     private static void registerPassingServices(Node node) throws Exception {
@@ -112,15 +105,13 @@ final class HungDiskChecksIT {
     }
 
     /**
-     * Starts background requests that need to write to the node's disk. They cannot complete until
-     * the disk recovers.
+     * Starts background requests that need to write to the node's disk. They cannot complete until the disk recovers.
      */
     private static List<Future<?>> startDurableWrites(Node node) {
         return List.of(
                 inBackground(() -> register(node, "redefined", tcpCheck(node, CLOSED_PORT))),
                 inBackground(() -> register(node, "expiring", "\"TTL\": \"1s\"")),
-                inBackground(
-                        () -> node.put("/v1/agent/service/maintenance/redefined?enable=true", "")),
+                inBackground(() -> node.put("/v1/agent/service/maintenance/redefined?enable=true", "")),
                 inBackground(() -> node.client().put("/v1/snapshot", new byte[1], WAIT_TIMEOUT)));
     }
 
@@ -129,11 +120,10 @@ final class HungDiskChecksIT {
     }
 
     private static Future<?> inBackground(Request request) {
-        var task =
-                new FutureTask<>(() -> {
-                    request.send();
-                    return true;
-                });
+        var task = new FutureTask<>(() -> {
+            request.send();
+            return true;
+        });
         Thread.ofPlatform().daemon().start(task);
         return task;
     }
@@ -149,18 +139,15 @@ final class HungDiskChecksIT {
 
     private static void awaitStatusOfAllChecks(Node observer, List<Node> nodes, String status) {
         for (Node node : nodes) {
-            await().untilAsserted(() ->
-                    assertThat(statuses(observer, node))
-                            .as("checks of %s", node)
-                            .hasSizeGreaterThanOrEqualTo(5)
-                            .allSatisfy(
-                                    (id, actual) -> assertThat(actual).as(id).isEqualTo(status)));
+            await().untilAsserted(() -> assertThat(statuses(observer, node))
+                    .as("checks of %s", node)
+                    .hasSizeGreaterThanOrEqualTo(5)
+                    .allSatisfy((id, actual) -> assertThat(actual).as(id).isEqualTo(status)));
         }
     }
 
     /** Returns the status of each service check of a node in the catalog, by check ID. */
-    private static Map<String, String> statuses(Node observer, Node node)
-            throws IOException, InterruptedException {
+    private static Map<String, String> statuses(Node observer, Node node) throws IOException, InterruptedException {
         var response = observer.get("/v1/health/node/" + node.name() + "?stale");
         Map<String, String> statuses = new TreeMap<>();
         for (JsonNode check : JSON.readTree(response.body())) {

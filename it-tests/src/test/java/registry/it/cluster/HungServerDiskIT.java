@@ -36,7 +36,8 @@ final class HungServerDiskIT {
         cluster = Cluster.of(3).disks(128).start();
         Assumptions.assumeTrue(cluster.hasNetwork());
         leader = cluster.awaitLeader();
-        followers = cluster.servers().stream().filter(server -> server != leader).toList();
+        followers =
+                cluster.servers().stream().filter(server -> server != leader).toList();
     }
 
     @AfterEach
@@ -51,7 +52,9 @@ final class HungServerDiskIT {
     }
 
     private static String put(Node node, String value) throws IOException, InterruptedException {
-        return node.client().put("/v1/kv/key", value.getBytes(UTF_8), REQUEST_TIMEOUT).text();
+        return node.client()
+                .put("/v1/kv/key", value.getBytes(UTF_8), REQUEST_TIMEOUT)
+                .text();
     }
 
     private static void eventually(ThrowingRunnable assertion) {
@@ -59,8 +62,8 @@ final class HungServerDiskIT {
     }
 
     /**
-     * Asserts that a server with a hung disk still accepts a write, and that a stale read on that
-     * server then returns the new value.
+     * Asserts that a server with a hung disk still accepts a write, and that a stale read on that server then returns
+     * the new value.
      */
     private static void assertServesRequests(Node hung) {
         eventually(() -> assertThat(put(hung, "second")).contains("true"));
@@ -73,14 +76,10 @@ final class HungServerDiskIT {
         leader.hangDisk();
         eventually(() -> assertThat(put(other, "first")).contains("true"));
 
-        eventually(() ->
-                assertThat(get(other, LEADER))
-                        .containsAnyOf(other.address(), followers.getLast().address()));
-        eventually(() ->
-                assertThat(get(other, "/v1/health/summary"))
-                        .contains(
-                                leader.name() + " reports a warning",
-                                "writes to the data directory are stalled"));
+        eventually(() -> assertThat(get(other, LEADER))
+                .containsAnyOf(other.address(), followers.getLast().address()));
+        eventually(() -> assertThat(get(other, "/v1/health/summary"))
+                .contains(leader.name() + " reports a warning", "writes to the data directory are stalled"));
         eventually(() -> assertThat(get(other, AUTOPILOT)).startsWith("{\"Healthy\":false"));
         assertServesRequests(leader);
 
@@ -107,12 +106,10 @@ final class HungServerDiskIT {
         followers.getFirst().hangDisk();
         assertThatIOException().isThrownBy(() -> put(leader, "blocked"));
 
-        await().during(Duration.ofSeconds(5))
-                .atMost(TIMEOUT)
-                .untilAsserted(() -> {
-                    assertThat(get(leader, LEADER)).contains(leader.address());
-                    assertThat(get(leader, "/v1/kv/key?raw")).isEqualTo("first");
-                    assertThat(get(leader, AUTOPILOT)).startsWith("{\"Healthy\":false");
-                });
+        await().during(Duration.ofSeconds(5)).atMost(TIMEOUT).untilAsserted(() -> {
+            assertThat(get(leader, LEADER)).contains(leader.address());
+            assertThat(get(leader, "/v1/kv/key?raw")).isEqualTo("first");
+            assertThat(get(leader, AUTOPILOT)).startsWith("{\"Healthy\":false");
+        });
     }
 }

@@ -16,9 +16,8 @@ import registry.it.Cluster;
 import registry.it.Node;
 
 /**
- * Short-lived jobs, as Nomad and Vault create them. Each job has its own policy, token, services,
- * node, key and prepared query. It uses and deletes all of them, and no name is ever reused. This
- * class is not thread-safe.
+ * Short-lived jobs, as Nomad and Vault create them. Each job has its own policy, token, services, node, key and
+ * prepared query. It uses and deletes all of them, and no name is ever reused. This class is not thread-safe.
  */
 final class JobWorkload {
     /** The tag of the services that {@code registry-haproxy} should publish. */
@@ -32,8 +31,7 @@ final class JobWorkload {
     /** The size of the policy that all jobs share. It makes each leaked token easy to measure. */
     private static final int SHARED_RULES = 1_000;
 
-    private record Job(
-            String name, Node agent, String policy, String accessor, String secret, String query) {}
+    private record Job(String name, Node agent, String policy, String accessor, String secret, String query) {}
 
     private final List<Node> nodes;
     private final Deque<Job> running = new ArrayDeque<>();
@@ -46,9 +44,7 @@ final class JobWorkload {
                 "jobs",
                 IntStream.range(0, SHARED_RULES)
                         .mapToObj("key_prefix \"config/app-%d/\" { policy = \"read\" }"::formatted)
-                        .collect(
-                                Collectors.joining(
-                                        "\n", "node_prefix \"\" { policy = \"read\" }\n", "")));
+                        .collect(Collectors.joining("\n", "node_prefix \"\" { policy = \"read\" }\n", "")));
     }
 
     /** Starts a job, and stops the oldest one. Throws an {@link AssertionError} on a rejection. */
@@ -62,50 +58,31 @@ final class JobWorkload {
     private Job start(int number) throws IOException, InterruptedException {
         String name = "job-" + number;
         Node agent = nodes.get(number % nodes.size());
-        String policy =
-                createPolicy(
-                        agent,
-                        name,
-                        """
+        String policy = createPolicy(agent, name, """
                         service "%1$s" { policy = "write" }
                         node "%1$s" { policy = "write" }
                         key "%1$s" { policy = "write" }
                         query "%1$s" { policy = "write" }
-                        """
-                                .formatted(name));
-        JsonNode token =
-                agent.putJson(
-                        "/v1/acl/token",
-                        "{\"Policies\": [{\"Name\": \"jobs\"}, {\"Name\": \"%s\"}]}"
-                                .formatted(name));
+                        """.formatted(name));
+        JsonNode token = agent.putJson(
+                "/v1/acl/token", "{\"Policies\": [{\"Name\": \"jobs\"}, {\"Name\": \"%s\"}]}".formatted(name));
         String secret = token.path("SecretID").asText();
         String tag = number % JOBS_PER_PUBLISHED == 0 ? PUBLISHED_TAG : "private";
-        send(
-                agent,
-                secret,
-                "PUT /v1/agent/service/register",
-                """
+        send(agent, secret, "PUT /v1/agent/service/register", """
                 {"Name": "%s", "Tags": ["%s"], "Port": 1, "Check": {"TTL": "1h", "Status": "passing"}}
-                """
-                        .formatted(name, tag));
-        send(
+                """.formatted(name, tag));
+        send(agent, secret, "PUT /v1/catalog/register", """
+                {"Node": "%1$s", "Address": "127.0.0.1", "Service": {"Service": "%1$s", "Port": 1}}
+                """.formatted(name));
+        send(agent, secret, "PUT /v1/kv/" + name, name);
+        Response query = send(
                 agent,
                 secret,
-                "PUT /v1/catalog/register",
-                """
-                {"Node": "%1$s", "Address": "127.0.0.1", "Service": {"Service": "%1$s", "Port": 1}}
-                """
-                        .formatted(name));
-        send(agent, secret, "PUT /v1/kv/" + name, name);
-        Response query =
-                send(
-                        agent,
-                        secret,
-                        "POST /v1/query",
-                        "{\"Name\": \"%1$s\", \"Service\": {\"Service\": \"%1$s\"}}"
-                                .formatted(name));
+                "POST /v1/query",
+                "{\"Name\": \"%1$s\", \"Service\": {\"Service\": \"%1$s\"}}".formatted(name));
         for (String path : List.of("kv/%s", "health/service/%s", "query/%s/execute")) {
-            assertThat(send(agent, secret, "GET /v1/" + path.formatted(name), "").text())
+            assertThat(send(agent, secret, "GET /v1/" + path.formatted(name), "")
+                            .text())
                     .contains(name);
         }
         send(agent, secret, "GET /v1/catalog/service/" + name + "?cached", "");
@@ -133,12 +110,13 @@ final class JobWorkload {
         }
         for (String path : List.of("token/" + job.accessor(), "policy/" + job.policy())) {
             Response response = agent.send("DELETE", "/v1/acl/" + path, "");
-            assertThat(response.status()).as("DELETE %s: %s", path, response.text()).isEqualTo(200);
+            assertThat(response.status())
+                    .as("DELETE %s: %s", path, response.text())
+                    .isEqualTo(200);
         }
     }
 
-    private static String createPolicy(Node agent, String name, String rules)
-            throws IOException, InterruptedException {
+    private static String createPolicy(Node agent, String name, String rules) throws IOException, InterruptedException {
         String body = Json.mapper().writeValueAsString(Map.of("Name", name, "Rules", rules));
         return agent.putJson("/v1/acl/policy", body).path("ID").asText();
     }

@@ -18,65 +18,44 @@ final class LinearizabilityCheckerTest {
 
     @Test
     void acceptsSequentialHistory() {
-        assertThat(
-                        isLinearizable(
-                                operation(1, 2, read("")),
-                                operation(3, 4, write("a")),
-                                operation(5, 6, read("a"))))
+        assertThat(isLinearizable(operation(1, 2, read("")), operation(3, 4, write("a")), operation(5, 6, read("a"))))
                 .isTrue();
     }
 
     @Test
     void rejectsStaleReadAfterCompletedWrite() {
-        assertThat(
-                        isLinearizable(
-                                operation(1, 2, write("a")),
-                                operation(3, 4, write("b")),
-                                operation(5, 6, read("a"))))
+        assertThat(isLinearizable(operation(1, 2, write("a")), operation(3, 4, write("b")), operation(5, 6, read("a"))))
                 .isFalse();
     }
 
     @Test
     void acceptsOldOrNewValueDuringWrite() {
-        assertThat(
-                        isLinearizable(
-                                operation(1, 2, write("a")),
-                                operation(3, 9, write("b")),
-                                operation(4, 5, read("a"))))
+        assertThat(isLinearizable(operation(1, 2, write("a")), operation(3, 9, write("b")), operation(4, 5, read("a"))))
                 .isTrue();
-        assertThat(
-                        isLinearizable(
-                                operation(1, 2, write("a")),
-                                operation(3, 9, write("b")),
-                                operation(4, 5, read("b"))))
+        assertThat(isLinearizable(operation(1, 2, write("a")), operation(3, 9, write("b")), operation(4, 5, read("b"))))
                 .isTrue();
     }
 
     @Test
     void rejectsOldValueAfterNewValueWasRead() {
-        assertThat(
-                        isLinearizable(
-                                operation(1, 2, write("a")),
-                                operation(3, 9, write("b")),
-                                operation(4, 5, read("b")),
-                                operation(6, 7, read("a"))))
+        assertThat(isLinearizable(
+                        operation(1, 2, write("a")),
+                        operation(3, 9, write("b")),
+                        operation(4, 5, read("b")),
+                        operation(6, 7, read("a"))))
                 .isFalse();
     }
 
     @Test
     void acceptsIndeterminateWriteThatAppliesLateOrNever() {
-        assertThat(
-                        isLinearizable(
-                                operation(1, NEVER, write("a")),
-                                operation(2, 3, write("b")),
-                                operation(4, 5, read("b")),
-                                operation(6, 7, read("a"))))
+        assertThat(isLinearizable(
+                        operation(1, NEVER, write("a")),
+                        operation(2, 3, write("b")),
+                        operation(4, 5, read("b")),
+                        operation(6, 7, read("a"))))
                 .isTrue();
-        assertThat(
-                        isLinearizable(
-                                operation(1, NEVER, write("a")),
-                                operation(2, 3, write("b")),
-                                operation(4, 5, read("b"))))
+        assertThat(isLinearizable(
+                        operation(1, NEVER, write("a")), operation(2, 3, write("b")), operation(4, 5, read("b"))))
                 .isTrue();
     }
 
@@ -88,49 +67,46 @@ final class LinearizabilityCheckerTest {
 
     @Test
     void allowsOnlyOneSuccessfulSwapPerExpectedValue() {
-        assertThat(
-                        isLinearizable(
-                                operation(1, 2, write("a")),
-                                operation(3, 6, swap("a", "b", Outcome.APPLIED)),
-                                operation(4, 7, swap("a", "c", Outcome.REJECTED)),
-                                operation(8, 9, read("b"))))
+        assertThat(isLinearizable(
+                        operation(1, 2, write("a")),
+                        operation(3, 6, swap("a", "b", Outcome.APPLIED)),
+                        operation(4, 7, swap("a", "c", Outcome.REJECTED)),
+                        operation(8, 9, read("b"))))
                 .isTrue();
-        assertThat(
-                        isLinearizable(
-                                operation(1, 2, write("a")),
-                                operation(3, 6, swap("a", "b", Outcome.APPLIED)),
-                                operation(4, 7, swap("a", "c", Outcome.APPLIED))))
+        assertThat(isLinearizable(
+                        operation(1, 2, write("a")),
+                        operation(3, 6, swap("a", "b", Outcome.APPLIED)),
+                        operation(4, 7, swap("a", "c", Outcome.APPLIED))))
                 .isFalse();
     }
 
     @Test
     void rejectsHistoryWithUnexplainedSwapFailure() {
-        assertThat(
-                        isLinearizable(
-                                operation(1, 2, write("a")),
-                                operation(3, 4, swap("a", "b", Outcome.REJECTED))))
+        assertThat(isLinearizable(operation(1, 2, write("a")), operation(3, 4, swap("a", "b", Outcome.REJECTED))))
                 .isFalse();
-        assertThat(
-                        isLinearizable(
-                                operation(1, 2, write("a")),
-                                operation(3, NEVER, swap("a", "b", Outcome.UNKNOWN)),
-                                operation(4, 5, swap("a", "c", Outcome.REJECTED)),
-                                operation(6, 7, read("b"))))
+        assertThat(isLinearizable(
+                        operation(1, 2, write("a")),
+                        operation(3, NEVER, swap("a", "b", Outcome.UNKNOWN)),
+                        operation(4, 5, swap("a", "c", Outcome.REJECTED)),
+                        operation(6, 7, read("b"))))
                 .isTrue();
     }
 
     /**
-     * Verifies that the checker handles a long history of concurrent operations within its step
-     * limit. The checker must accept the linearizable history, and must reject it once a stale read
-     * is appended.
+     * Verifies that the checker handles a long history of concurrent operations within its step limit. The checker must
+     * accept the linearizable history, and must reject it once a stale read is appended.
      */
     @Test
     void decidesLongHistoriesWithinStepLimit() {
         long seed = Long.getLong("registry.seed", 1);
         List<Operation> history = randomHistory(new Random(seed), 300);
-        assertThat(LinearizabilityChecker.isLinearizable(history)).as("seed %d", seed).isTrue();
+        assertThat(LinearizabilityChecker.isLinearizable(history))
+                .as("seed %d", seed)
+                .isTrue();
         history.add(operation(1_000_000, 1_000_001, read("")));
-        assertThat(LinearizabilityChecker.isLinearizable(history)).as("seed %d", seed).isFalse();
+        assertThat(LinearizabilityChecker.isLinearizable(history))
+                .as("seed %d", seed)
+                .isFalse();
     }
 
     /** Verifies that pruning does not change the result of the search. */
@@ -151,8 +127,8 @@ final class LinearizabilityCheckerTest {
     }
 
     /**
-     * Returns a short history with few values and random results, so that both linearizable and
-     * non-linearizable histories occur.
+     * Returns a short history with few values and random results, so that both linearizable and non-linearizable
+     * histories occur.
      */
     private static List<Operation> shortHistory(Random random) {
         var history = new ArrayList<Operation>();
@@ -162,19 +138,11 @@ final class LinearizabilityCheckerTest {
             long returned = called + 1 + random.nextInt(12);
             String someValue = random.nextInt(3) == 0 ? "" : "v" + random.nextInt(count);
             switch (random.nextInt(4)) {
-                case 0 ->
-                        history.add(
-                                operation(
-                                        called,
-                                        random.nextBoolean() ? returned : NEVER,
-                                        write("v" + i)));
+                case 0 -> history.add(operation(called, random.nextBoolean() ? returned : NEVER, write("v" + i)));
                 case 1 -> {
                     Outcome outcome = Outcome.values()[random.nextInt(3)];
-                    history.add(
-                            operation(
-                                    called,
-                                    outcome == Outcome.UNKNOWN ? NEVER : returned,
-                                    swap(someValue, "v" + i, outcome)));
+                    history.add(operation(
+                            called, outcome == Outcome.UNKNOWN ? NEVER : returned, swap(someValue, "v" + i, outcome)));
                 }
                 default -> history.add(operation(called, returned, read(someValue)));
             }
@@ -186,7 +154,8 @@ final class LinearizabilityCheckerTest {
         if (remaining.stream().allMatch(operation -> operation.returned() == NEVER)) {
             return true;
         }
-        long firstReturn = remaining.stream().mapToLong(Operation::returned).min().orElseThrow();
+        long firstReturn =
+                remaining.stream().mapToLong(Operation::returned).min().orElseThrow();
         for (Operation next : remaining) {
             if (next.called() > firstReturn) {
                 continue;
@@ -204,8 +173,8 @@ final class LinearizabilityCheckerTest {
     }
 
     /**
-     * Returns a linearizable history of overlapping operations, each of which takes effect between
-     * its invocation and its response.
+     * Returns a linearizable history of overlapping operations, each of which takes effect between its invocation and
+     * its response.
      */
     private static List<Operation> randomHistory(Random random, int count) {
         var history = new ArrayList<Operation>();

@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 import registry.common.client.RegistryClient;
 
 /**
- * A workload in which one worker per agent competes for the same lock. The holder releases the
- * lock, destroys its session, or occasionally lets the session expire. The workload verifies that:
+ * A workload in which one worker per agent competes for the same lock. The holder releases the lock, destroys its
+ * session, or occasionally lets the session expire. The workload verifies that:
  *
  * <ul>
  *   <li>two sessions never hold the lock at the same time;
@@ -34,8 +34,7 @@ final class LockWorkload extends Workload {
     private static final long MAX_HOLD_MILLIS = 100;
     private static final int DESTROY_ONE_IN = 4;
     private static final int EXPIRE_ONE_IN = 400;
-    private static final String SESSION_REQUEST =
-            """
+    private static final String SESSION_REQUEST = """
             {"Name": "locks", "TTL": "10s", "LockDelay": "1s", "NodeChecks": []}
             """;
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -47,23 +46,16 @@ final class LockWorkload extends Workload {
     private final AtomicLong invalidated = new AtomicLong();
 
     /**
-     * A period in which a worker could rely on holding the lock. Times are {@link System#nanoTime}
-     * values.
+     * A period in which a worker could rely on holding the lock. Times are {@link System#nanoTime} values.
      *
      * @param requestedAt when the acquire request was sent
      * @param from when the successful response was received
-     * @param until the earlier of two times: when the worker gave up the lock, and when its session
-     *     could first have expired
+     * @param until the earlier of two times: when the worker gave up the lock, and when its session could first have
+     *     expired
      * @param token the fencing token (the key's {@code ModifyIndex}), or 0 if it could not be read
      * @param destroyed whether the period ended because the session was destroyed or left to expire
      */
-    record Hold(
-            String session,
-            long requestedAt,
-            long from,
-            long until,
-            long token,
-            boolean destroyed) {}
+    record Hold(String session, long requestedAt, long from, long until, long token, boolean destroyed) {}
 
     /** The way in which a worker gives up the lock. */
     private enum ReleaseMode {
@@ -108,9 +100,7 @@ final class LockWorkload extends Workload {
         return holds.size();
     }
 
-    /**
-     * Returns the number of sessions that were destroyed or left to expire while holding the lock.
-     */
+    /** Returns the number of sessions that were destroyed or left to expire while holding the lock. */
     long invalidated() {
         return invalidated.get();
     }
@@ -140,10 +130,7 @@ final class LockWorkload extends Workload {
         }
     }
 
-    /**
-     * Returns a session with at least half of its TTL remaining, creating or renewing it if
-     * necessary.
-     */
+    /** Returns a session with at least half of its TTL remaining, creating or renewing it if necessary. */
     private static String ensureSession(RegistryClient client, WorkerState worker)
             throws IOException, InterruptedException {
         long now = System.nanoTime();
@@ -192,11 +179,8 @@ final class LockWorkload extends Workload {
         return number % DESTROY_ONE_IN == 0 ? ReleaseMode.DESTROYED : ReleaseMode.RELEASED;
     }
 
-    /**
-     * Returns the fencing token, or 0 if the read fails or the session no longer holds the lock.
-     */
-    private long readFencingToken(RegistryClient client, String session)
-            throws InterruptedException {
+    /** Returns the fencing token, or 0 if the read fails or the session no longer holds the lock. */
+    private long readFencingToken(RegistryClient client, String session) throws InterruptedException {
         try {
             var response = client.get(key + "?consistent", REQUEST_TIMEOUT);
             if (response.status() == 200) {
@@ -211,9 +195,10 @@ final class LockWorkload extends Workload {
         return 0;
     }
 
-    private static String createSession(RegistryClient client)
-            throws IOException, InterruptedException {
-        return JSON.readTree(put(client, "/v1/session/create", SESSION_REQUEST)).get("ID").asText();
+    private static String createSession(RegistryClient client) throws IOException, InterruptedException {
+        return JSON.readTree(put(client, "/v1/session/create", SESSION_REQUEST))
+                .get("ID")
+                .asText();
     }
 
     private static String put(RegistryClient client, String path, String body)
@@ -234,20 +219,17 @@ final class LockWorkload extends Workload {
 
     static List<String> violations(List<Hold> holds) {
         var violations = new ArrayList<String>();
-        List<Hold> byTime = holds.stream().sorted(Comparator.comparingLong(Hold::from)).toList();
+        List<Hold> byTime =
+                holds.stream().sorted(Comparator.comparingLong(Hold::from)).toList();
         for (int i = 1; i < byTime.size(); i++) {
             Hold before = byTime.get(i - 1);
             Hold after = byTime.get(i);
             if (after.from() < before.until()) {
-                violations.add(
-                        "two sessions held the lock at the same time: " + before + " and " + after);
-            } else if (before.token() != 0
-                    && after.token() != 0
-                    && after.token() <= before.token()) {
+                violations.add("two sessions held the lock at the same time: " + before + " and " + after);
+            } else if (before.token() != 0 && after.token() != 0 && after.token() <= before.token()) {
                 violations.add("the fencing token did not increase: " + before + " and " + after);
             } else if (before.destroyed() && after.from() - before.until() < LOCK_DELAY.toNanos()) {
-                violations.add(
-                        "the lock was acquired during the lock-delay: " + before + " and " + after);
+                violations.add("the lock was acquired during the lock-delay: " + before + " and " + after);
             }
         }
         return violations;

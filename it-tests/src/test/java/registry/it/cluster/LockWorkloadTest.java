@@ -11,9 +11,7 @@ final class LockWorkloadTest {
     void acceptsSequentialHolders() {
         assertThat(LockWorkload.violations(List.of(hold(0, 10, 5, false), hold(11, 20, 6, false))))
                 .isEmpty();
-        assertThat(
-                        LockWorkload.violations(
-                                List.of(hold(0, 10, 5, true), hold(1_010, 1_020, 9, false))))
+        assertThat(LockWorkload.violations(List.of(hold(0, 10, 5, true), hold(1_010, 1_020, 9, false))))
                 .isEmpty();
     }
 

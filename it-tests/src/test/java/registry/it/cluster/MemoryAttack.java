@@ -45,8 +45,8 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
     private static final byte STALE = 2;
 
     /**
-     * Returns all attacks. They need ACLs that allow everything, and they read the keys {@code
-     * small}, {@code large} and {@code tree/}.
+     * Returns all attacks. They need ACLs that allow everything, and they read the keys {@code small}, {@code large}
+     * and {@code tree/}.
      */
     static List<MemoryAttack> all(String clusterId) {
         byte[] kib = letters(KIB);
@@ -60,75 +60,37 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
         byte[] writeFrame = frame(1, WRITE, 0, 0, value, "PUT /v1/kv/", "written");
         // The reply repeats the segment, and escapes each "<" with six bytes.
         byte[] permissions =
-                text(
-                        "[{\"Resource\":\"key\",\"Access\":\"read\",\"Segment\":\""
-                                + "<".repeat(170_000)
-                                + "\"}]");
-        byte[] echoFrame =
-                frame(1, LEADER_QUERY, 0, 0, permissions, "POST /v1/internal/acl/authorize", "");
-        byte[] partialFrame =
-                ByteArrays.of(4 * MIB, (byte) 2, 1L, (byte) 1, letters(4 * MIB - KIB));
+                text("[{\"Resource\":\"key\",\"Access\":\"read\",\"Segment\":\"" + "<".repeat(170_000) + "\"}]");
+        byte[] echoFrame = frame(1, LEADER_QUERY, 0, 0, permissions, "POST /v1/internal/acl/authorize", "");
+        byte[] partialFrame = ByteArrays.of(4 * MIB, (byte) 2, 1L, (byte) 1, letters(4 * MIB - KIB));
         byte[] members = text("{\"Members\":[" + "{},".repeat(MIB) + "{}]}");
         byte[] gossipMessage = ByteArrays.of(16 + members.length, 1L, 1L, members);
         byte[] dnsPacket = ByteArrays.of((short) -1, letters(65_000));
         String wideKey = "\u0100" + "k".repeat(10_000);
-        IntFunction<byte[]> rpc =
-                n ->
-                        ByteArrays.of(
-                                0x52475354, (byte) 1, (byte) 2, clusterId, "a" + n, "", (byte) 0);
+        IntFunction<byte[]> rpc = n -> ByteArrays.of(0x52475354, (byte) 1, (byte) 2, clusterId, "a" + n, "", (byte) 0);
         return List.of(
+                new MemoryAttack("idle connections", HTTP, 12_000, _ -> List.of(get("/v1/status/leader"))),
+                new MemoryAttack("small headers", HTTP, 6_000, _ -> List.of(text("GET /" + HEADERS), fields)),
+                new MemoryAttack("large headers", HTTP, 100, _ -> List.of(text("GET /" + HEADERS + "X: "), header)),
+                new MemoryAttack("past headers", HTTP, 400, _ -> List.of(text("GET /" + HEADERS + "X: "), header, end)),
                 new MemoryAttack(
-                        "idle connections", HTTP, 12_000, _ -> List.of(get("/v1/status/leader"))),
-                new MemoryAttack(
-                        "small headers",
-                        HTTP,
-                        6_000,
-                        _ -> List.of(text("GET /" + HEADERS), fields)),
-                new MemoryAttack(
-                        "large headers",
-                        HTTP,
-                        100,
-                        _ -> List.of(text("GET /" + HEADERS + "X: "), header)),
-                new MemoryAttack(
-                        "past headers",
-                        HTTP,
-                        400,
-                        _ -> List.of(text("GET /" + HEADERS + "X: "), header, end)),
-                new MemoryAttack(
-                        "small bodies",
-                        HTTP,
-                        6_000,
-                        _ -> List.of(put("/v1/kv/written", 4 * KIB), kib, kib, kib)),
+                        "small bodies", HTTP, 6_000, _ -> List.of(put("/v1/kv/written", 4 * KIB), kib, kib, kib)),
                 new MemoryAttack(
                         "partial bodies",
                         HTTP,
                         400,
                         _ -> List.of(put("/v1/catalog/register", 2 * MIB), header, header)),
+                new MemoryAttack("large writes", HTTP, 200, _ -> List.of(put("/v1/kv/written", value.length), value)),
+                new MemoryAttack("blocking queries", HTTP, 8_000, n -> List.of(get("/v1/kv/" + n + "?" + NEVER))),
                 new MemoryAttack(
-                        "large writes",
-                        HTTP,
-                        200,
-                        _ -> List.of(put("/v1/kv/written", value.length), value)),
-                new MemoryAttack(
-                        "blocking queries",
-                        HTTP,
-                        8_000,
-                        n -> List.of(get("/v1/kv/" + n + "?" + NEVER))),
-                new MemoryAttack(
-                        "long names",
-                        HTTP,
-                        8_000,
-                        n -> List.of(text("GET /v1/health/service/" + n), longName)),
+                        "long names", HTTP, 8_000, n -> List.of(text("GET /v1/health/service/" + n), longName)),
                 new MemoryAttack(
                         "many tags",
                         HTTP,
                         4_000,
                         n -> List.of(text("GET /v1/health/service/" + n + "?" + NEVER), tags)),
                 new MemoryAttack(
-                        "cached queries",
-                        HTTP,
-                        1_000,
-                        n -> List.of(get("/v1/kv/small?cached&separator=" + n))),
+                        "cached queries", HTTP, 1_000, n -> List.of(get("/v1/kv/small?cached&separator=" + n))),
                 new MemoryAttack(
                         "small responses",
                         HTTP,
@@ -139,31 +101,15 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
                         HTTP,
                         1_000,
                         n -> Collections.nCopies(2, get("/v1/kv/large?separator=" + n))),
-                new MemoryAttack(
-                        "agent responses", HTTP, 400, _ -> List.of(get("/v1/agent/checks"))),
-                new MemoryAttack(
-                        "log streams", HTTP, 1_000, _ -> List.of(get("/v1/agent/monitor"))),
-                new MemoryAttack(
-                        "filters",
-                        HTTP,
-                        100,
-                        _ -> List.of(get("/v1/agent/checks?filter=" + regex))),
+                new MemoryAttack("agent responses", HTTP, 400, _ -> List.of(get("/v1/agent/checks"))),
+                new MemoryAttack("log streams", HTTP, 1_000, _ -> List.of(get("/v1/agent/monitor"))),
+                new MemoryAttack("filters", HTTP, 100, _ -> List.of(get("/v1/agent/checks?filter=" + regex))),
                 new MemoryAttack("RPC handshakes", RPC, 1_500, _ -> List.of(text("RGST"))),
                 new MemoryAttack("RPC connections", RPC, 1_500, n -> List.of(rpc.apply(n))),
-                new MemoryAttack(
-                        "RPC replies",
-                        RPC,
-                        20,
-                        n -> repeat(rpc.apply(n), 60, id -> readUncached(n, id, 0))),
-                new MemoryAttack(
-                        "echoed RPC replies",
-                        RPC,
-                        20,
-                        n -> repeat(rpc.apply(n), 42, _ -> echoFrame)),
-                new MemoryAttack(
-                        "RPC writes", RPC, 50, n -> repeat(rpc.apply(n), 4, _ -> writeFrame)),
-                new MemoryAttack(
-                        "partial RPC requests", RPC, 100, n -> List.of(rpc.apply(n), partialFrame)),
+                new MemoryAttack("RPC replies", RPC, 20, n -> repeat(rpc.apply(n), 60, id -> readUncached(n, id, 0))),
+                new MemoryAttack("echoed RPC replies", RPC, 20, n -> repeat(rpc.apply(n), 42, _ -> echoFrame)),
+                new MemoryAttack("RPC writes", RPC, 50, n -> repeat(rpc.apply(n), 4, _ -> writeFrame)),
+                new MemoryAttack("partial RPC requests", RPC, 100, n -> List.of(rpc.apply(n), partialFrame)),
                 new MemoryAttack(
                         "blocking RPC queries",
                         RPC,
@@ -173,11 +119,7 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
                         "long RPC names",
                         RPC,
                         16,
-                        n ->
-                                repeat(
-                                        rpc.apply(n),
-                                        100,
-                                        id -> read(id, 0, 999_999_999, id + wideKey))),
+                        n -> repeat(rpc.apply(n), 100, id -> read(id, 0, 999_999_999, id + wideKey))),
                 new MemoryAttack(
                         "unfetched RPC responses",
                         RPC,
@@ -190,15 +132,8 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
                         n -> List.of(rpc.apply(n), read(1, 0, 0, "tree/", "recurse", ""))),
                 new MemoryAttack("gossip handshakes", GOSSIP, 1_000, _ -> List.of(text("bela"))),
                 new MemoryAttack(
-                        "gossip connections",
-                        GOSSIP,
-                        1_000,
-                        n -> List.of(greeting(n), ByteArrays.of(16 * KIB), kib)),
-                new MemoryAttack(
-                        "gossip messages",
-                        GOSSIP,
-                        20,
-                        n -> List.of(greeting(1_000 + n), gossipMessage)),
+                        "gossip connections", GOSSIP, 1_000, n -> List.of(greeting(n), ByteArrays.of(16 * KIB), kib)),
+                new MemoryAttack("gossip messages", GOSSIP, 20, n -> List.of(greeting(1_000 + n), gossipMessage)),
                 new MemoryAttack("DNS connections", DNS, 500, _ -> List.of(dnsPacket)));
     }
 
@@ -240,28 +175,14 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
 
     /** Encodes a request as described in {@code docs/internals/rpc.md}. */
     private static byte[] frame(
-            long id,
-            byte kind,
-            int flags,
-            long index,
-            byte[] body,
-            String route,
-            String... nameAndParameters) {
+            long id, byte kind, int flags, long index, byte[] body, String route, String... nameAndParameters) {
         var strings = new ArrayList<>(List.of(nameAndParameters));
         strings.addAll(1, List.of("", ""));
         strings.addFirst(route);
         var out = new ByteArrayOutputStream();
         byte consistency = index == 0 ? 0 : STALE;
-        out.writeBytes(
-                ByteArrays.of(
-                        (byte) flags,
-                        kind,
-                        consistency,
-                        7_000,
-                        id,
-                        index,
-                        Long.MAX_VALUE,
-                        (short) strings.size()));
+        out.writeBytes(ByteArrays.of(
+                (byte) flags, kind, consistency, 7_000, id, index, Long.MAX_VALUE, (short) strings.size()));
         strings.forEach(string -> out.writeBytes(ByteArrays.of(text(string).length, text(string))));
         out.writeBytes(body);
         return ByteArrays.of(10 + out.size(), (byte) 2, id, (byte) 1, out.toByteArray());
@@ -289,8 +210,7 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
                 socket.setReceiveBufferSize(reads ? 64 * KIB : 4 * KIB);
                 socket.setSendBufferSize(32 * KIB);
                 socket.setSoLinger(true, 0);
-                String from =
-                        "127.1.%d.%d".formatted(attack.name().hashCode() & 0xFF, 1 + n % ADDRESSES);
+                String from = "127.1.%d.%d".formatted(attack.name().hashCode() & 0xFF, 1 + n % ADDRESSES);
                 socket.bind(new InetSocketAddress(from, 0));
                 try {
                     socket.connect(new InetSocketAddress(host, attack.port()));
@@ -304,8 +224,7 @@ record MemoryAttack(String name, int port, int connections, IntFunction<List<byt
                     }
                 });
                 if (reads) {
-                    inBackground(() ->
-                            socket.getInputStream().transferTo(OutputStream.nullOutputStream()));
+                    inBackground(() -> socket.getInputStream().transferTo(OutputStream.nullOutputStream()));
                 }
             }
         }

@@ -24,9 +24,8 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * Fills each memory budget of a leader and a client agent, and then all budgets together, with a
- * small heap. Both agents must keep serving probes and check results, and must recover afterward.
- * The leader must keep its leadership.
+ * Fills each memory budget of a leader and a client agent, and then all budgets together, with a small heap. Both
+ * agents must keep serving probes and check results, and must recover afterward. The leader must keep its leadership.
  *
  * <p>{@code -Dmemory.only=REGEX} selects rounds by name, such as {@code all/leader/unread}, and
  * {@code -Dmemory.seconds=N} sets how long each round holds its connections.
@@ -39,21 +38,22 @@ final class MemoryPoolsIT {
     private static final String ROUNDS = System.getProperty("memory.only", ".*");
     private static final byte[] LARGE_VALUE = new byte[512 << 10];
 
-    @AutoClose private Cluster cluster;
+    @AutoClose
+    private Cluster cluster;
+
     private Node leader;
     private Node client;
     private final List<String> elections = new ArrayList<>();
 
     @BeforeEach
     void start() {
-        cluster =
-                Cluster.of(3)
-                        .clients(1)
-                        .onLoopback()
-                        .with("acl", Map.of("enabled", true, "default_policy", "allow"))
-                        .environment("REGISTRY_HEAP", "512m")
-                        .environment("REGISTRY_JAVA_OPTS", "-Xlog:gc")
-                        .prepare();
+        cluster = Cluster.of(3)
+                .clients(1)
+                .onLoopback()
+                .with("acl", Map.of("enabled", true, "default_policy", "allow"))
+                .environment("REGISTRY_HEAP", "512m")
+                .environment("REGISTRY_JAVA_OPTS", "-Xlog:gc")
+                .prepare();
         cluster.node("c1").agent().environment("REGISTRY_HEAP", "256m");
         cluster.restart(cluster.nodes());
         leader = cluster.awaitLeader();
@@ -83,10 +83,9 @@ final class MemoryPoolsIT {
     private void runRounds(String name, List<MemoryAttack> attacks) throws Exception {
         for (String role : List.of("leader", "client")) {
             boolean isLeader = role.equals("leader");
-            List<MemoryAttack> applicable =
-                    attacks.stream()
-                            .filter(attack -> isLeader || attack.port() != MemoryAttack.RPC)
-                            .toList();
+            List<MemoryAttack> applicable = attacks.stream()
+                    .filter(attack -> isLeader || attack.port() != MemoryAttack.RPC)
+                    .toList();
             for (String mode : List.of("unread", "read")) {
                 String round = String.join("/", name, role, mode);
                 if (round.matches(ROUNDS) && !applicable.isEmpty()) {
@@ -97,16 +96,12 @@ final class MemoryPoolsIT {
         }
     }
 
-    private void runRound(String round, Node target, List<MemoryAttack> attacks, boolean reads)
-            throws Exception {
+    private void runRound(String round, Node target, List<MemoryAttack> attacks, boolean reads) throws Exception {
         System.out.println(Instant.now() + " memory pools: " + round);
         String term = raftStat("term");
         try (var running = new MemoryAttack.Running()) {
             for (MemoryAttack attack : attacks) {
-                running.start(
-                        attacks.size() == 1 ? attack : attack.limitedTo(1_000),
-                        target.address(),
-                        reads);
+                running.start(attacks.size() == 1 ? attack : attack.limitedTo(1_000), target.address(), reads);
             }
             long endNanos = System.nanoTime() + HOLD_TIME.toNanos();
             await(round)
@@ -121,13 +116,11 @@ final class MemoryPoolsIT {
             assertNoAgentHasExited();
             throw e;
         }
-        await(round)
-                .failFast(this::assertNoAgentHasExited)
-                .untilAsserted(() -> {
-                    target.put("/v1/kv/written", LARGE_VALUE);
-                    get(target, "/v1/kv/large");
-                    get(target, "/v1/kv/probe?stale&index=999999999&wait=1ms");
-                });
+        await(round).failFast(this::assertNoAgentHasExited).untilAsserted(() -> {
+            target.put("/v1/kv/written", LARGE_VALUE);
+            get(target, "/v1/kv/large");
+            get(target, "/v1/kv/probe?stale&index=999999999&wait=1ms");
+        });
         if (!raftStat("term").equals(term)) {
             elections.add(round);
         }
@@ -143,11 +136,10 @@ final class MemoryPoolsIT {
             String output = UUID.randomUUID().toString();
             agent.put("/v1/agent/check/fail/service:probe", new byte[0]);
             agent.put("/v1/agent/check/pass/service:probe?note=" + output, new byte[0]);
-            Node follower =
-                    cluster.servers().stream()
-                            .filter(node -> node != leader)
-                            .findFirst()
-                            .orElseThrow();
+            Node follower = cluster.servers().stream()
+                    .filter(node -> node != leader)
+                    .findFirst()
+                    .orElseThrow();
             await().failFast(this::assertNoAgentHasExited)
                     .until(() -> get(follower, "/v1/health/checks/probe?stale").contains(output));
         }

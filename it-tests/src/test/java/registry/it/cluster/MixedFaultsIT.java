@@ -28,15 +28,15 @@ import registry.it.Soak;
 import registry.it.cluster.Nemesis.Durations;
 
 /**
- * Runs all workloads on three servers and two clients while faults are injected in random order.
- * The system property {@code registry.faults} selects faults by name, separated by commas.
+ * Runs all workloads on three servers and two clients while faults are injected in random order. The system property
+ * {@code registry.faults} selects faults by name, separated by commas.
  */
 @ExtendWith(NodeLogs.class)
 final class MixedFaultsIT {
     /**
-     * The time within which a blocking query must return after a write. It must be shorter than the
-     * queries' wait time of 40 s. Otherwise, a query that missed its wakeup would pass the test by
-     * returning the new value when its wait time expires.
+     * The time within which a blocking query must return after a write. It must be shorter than the queries' wait time
+     * of 40 s. Otherwise, a query that missed its wakeup would pass the test by returning the new value when its wait
+     * time expires.
      */
     private static final Duration WAKEUP_TIMEOUT = Duration.ofSeconds(30);
 
@@ -46,17 +46,14 @@ final class MixedFaultsIT {
      * @param requestInterval the pause between two requests of a workload
      * @param faults how long faults stay active
      * @param deadline how long service discovery may take to converge
-     * @param ageTolerance how much older a stale response may be than its {@code
-     *     X-Consul-LastContact} header reports
+     * @param ageTolerance how much older a stale response may be than its {@code X-Consul-LastContact} header reports
      */
-    private record Timing(
-            Duration requestInterval, Durations faults, Duration deadline, Duration ageTolerance) {}
+    private record Timing(Duration requestInterval, Durations faults, Duration deadline, Duration ageTolerance) {}
 
     /** Runs a few short faults, with time limits that even an overloaded host can meet. */
     @Test
     void invariantsHoldUnderSelectedFaults() throws Exception {
-        List<Fault> faults =
-                selected(Fault.ONE_WAY, Fault.FULL_DISK, Fault.POWER_CUT_ONE_STAYS_OFF);
+        List<Fault> faults = selected(Fault.ONE_WAY, Fault.FULL_DISK, Fault.POWER_CUT_ONE_STAYS_OFF);
         var durations = new Durations(ofSeconds(4), ofSeconds(3));
         var timing = new Timing(ofMillis(200), durations, ofSeconds(60), ofSeconds(10));
         runWithFaults(Cluster.of(3), faults, count -> count < faults.size(), timing);
@@ -70,11 +67,7 @@ final class MixedFaultsIT {
         var durations = new Durations(ofSeconds(12), ofSeconds(20));
         Duration requestInterval = ofMillis(Long.getLong("registry.paceMillis", 20));
         var timing = new Timing(requestInterval, durations, ofSeconds(15), ofSeconds(3));
-        runWithFaults(
-                Cluster.of(3).clocks(),
-                faults,
-                Soak.rounds().or(count -> count < faults.size()),
-                timing);
+        runWithFaults(Cluster.of(3).clocks(), faults, Soak.rounds().or(count -> count < faults.size()), timing);
     }
 
     private static List<Fault> selected(Fault... defaults) {
@@ -87,51 +80,34 @@ final class MixedFaultsIT {
     /**
      * Runs all workloads while injecting faults, and asserts that there are no violations.
      *
-     * @param shouldContinue receives the number of faults injected so far, and returns whether to
-     *     inject another one
+     * @param shouldContinue receives the number of faults injected so far, and returns whether to inject another one
      */
     private static void runWithFaults(
-            Cluster.Builder plan, List<Fault> faults, IntPredicate shouldContinue, Timing timing)
-            throws Exception {
+            Cluster.Builder plan, List<Fault> faults, IntPredicate shouldContinue, Timing timing) throws Exception {
         long seed = Long.getLong("registry.seed", 1);
         var random = new Random(seed);
         Duration requestInterval = timing.requestInterval();
         System.out.println("mix: seed " + seed);
-        try (Cluster cluster =
-                plan.clients(2).disks(192).with("service", DiscoveryWorkload.SERVICE).start()) {
+        try (Cluster cluster = plan.clients(2)
+                .disks(192)
+                .with("service", DiscoveryWorkload.SERVICE)
+                .start()) {
             Assumptions.assumeTrue(cluster.hasNetwork());
-            List<URI> agents = cluster.nodes().stream().map(node -> node.client().agent()).toList();
+            List<URI> agents =
+                    cluster.nodes().stream().map(node -> node.client().agent()).toList();
             var activeFaults = new ActiveFaults();
             try (var registers = new RegisterWorkload(agents, seed, requestInterval);
                     var durability = new DurabilityWorkload(agents, requestInterval);
                     var locks = new LockWorkload("a", agents, seed, requestInterval);
-                    var otherLocks =
-                            new LockWorkload("b", agents, seed + agents.size(), requestInterval);
+                    var otherLocks = new LockWorkload("b", agents, seed + agents.size(), requestInterval);
                     var watchers = new WatchWorkload(agents, activeFaults, WAKEUP_TIMEOUT);
                     var failureChecker = FalseFailureChecker.forCluster(cluster, activeFaults);
                     var outcomes = new WriteOutcomes(agents);
-                    var discovery =
-                            new DiscoveryWorkload(
-                                    cluster, timing.deadline(), timing.ageTolerance())) {
-                var nemesis =
-                        new Nemesis(
-                                cluster,
-                                activeFaults,
-                                failureChecker,
-                                discovery,
-                                durability,
-                                random,
-                                timing.faults());
-                List<Workload> workloads =
-                        List.of(
-                                registers,
-                                durability,
-                                locks,
-                                otherLocks,
-                                watchers,
-                                failureChecker,
-                                outcomes,
-                                discovery);
+                    var discovery = new DiscoveryWorkload(cluster, timing.deadline(), timing.ageTolerance())) {
+                var nemesis = new Nemesis(
+                        cluster, activeFaults, failureChecker, discovery, durability, random, timing.faults());
+                List<Workload> workloads = List.of(
+                        registers, durability, locks, otherLocks, watchers, failureChecker, outcomes, discovery);
                 discovery.startInstances();
                 discovery.addMarker(cluster.awaitLeader());
                 // The first requests to a new agent are slow. Warm up the agents with the workloads
@@ -155,10 +131,7 @@ final class MixedFaultsIT {
                     } catch (ConditionTimeoutException e) {
                         throw new AssertionError(
                                 "%s; earlier violations: %s %s"
-                                        .formatted(
-                                                e.getMessage(),
-                                                discovery.violations(),
-                                                nemesis.violations()),
+                                        .formatted(e.getMessage(), discovery.violations(), nemesis.violations()),
                                 e);
                     }
                     awaitRounds(watchers);
@@ -197,16 +170,15 @@ final class MixedFaultsIT {
     }
 
     private static void saveLogs(Cluster cluster, long seed) throws IOException {
-        Path directory =
-                Files.createDirectories(Path.of("target", "mix-logs", Long.toString(seed)));
+        Path directory = Files.createDirectories(Path.of("target", "mix-logs", Long.toString(seed)));
         for (Node node : cluster.nodes()) {
             Files.writeString(directory.resolve(node + ".log"), node.agent().log());
         }
     }
 
     /**
-     * Waits until the watch workload has written its key three more times. Call this between
-     * faults, because that workload reports lost wakeups only while no fault is active.
+     * Waits until the watch workload has written its key three more times. Call this between faults, because that
+     * workload reports lost wakeups only while no fault is active.
      */
     private static void awaitRounds(WatchWorkload watchers) {
         long rounds = watchers.rounds();

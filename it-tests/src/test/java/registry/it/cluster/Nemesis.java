@@ -22,27 +22,25 @@ import registry.it.Node;
 import registry.it.cluster.Fault.Effect;
 
 /**
- * Injects faults, one at a time, into a cluster of three servers and some client agents. For each
- * fault, this class:
+ * Injects faults, one at a time, into a cluster of three servers and some client agents. For each fault, this class:
  *
  * <ol>
  *   <li>injects the fault and stops one or two service instances;
- *   <li>tells {@link DiscoveryWorkload} which agents are disconnected, unless the cluster has lost
- *       its quorum;
+ *   <li>tells {@link DiscoveryWorkload} which agents are disconnected, unless the cluster has lost its quorum;
  *   <li>keeps the fault active for a while;
  *   <li>removes the fault and restarts the instances;
  *   <li>waits until the cluster has recovered and all agents list the correct instances.
  * </ol>
  *
- * <p>It also measures how long it takes until a write succeeds, until service discovery converges,
- * and until the cluster has recovered.
+ * <p>It also measures how long it takes until a write succeeds, until service discovery converges, and until the
+ * cluster has recovered.
  */
 final class Nemesis {
     private static final Duration WRITE_TIMEOUT = Duration.ofSeconds(60);
 
     /**
-     * The time within which a write must succeed after a loss of quorum. It is long because all
-     * agents may have to restart first, which is slow on an overloaded host.
+     * The time within which a write must succeed after a loss of quorum. It is long because all agents may have to
+     * restart first, which is slow on an overloaded host.
      */
     private static final Duration WRITE_TIMEOUT_AFTER_QUORUM_LOSS = Duration.ofSeconds(180);
 
@@ -55,9 +53,8 @@ final class Nemesis {
     private static final int LARGE_VALUE_BYTES = 400_000;
 
     /**
-     * How long killed nodes stay down before a multi-step fault continues with its next step. This
-     * is long enough for gossip to mark the nodes as failed. It also lets the data on servers
-     * without a quorum become measurably stale.
+     * How long killed nodes stay down before a multi-step fault continues with its next step. This is long enough for
+     * gossip to mark the nodes as failed. It also lets the data on servers without a quorum become measurably stale.
      */
     private static final Duration OUTAGE_DURATION = Duration.ofSeconds(11);
 
@@ -78,10 +75,10 @@ final class Nemesis {
     /**
      * The settings that determine how long faults stay active.
      *
-     * @param maxRandom the upper bound of the random time that is added to the duration of a fault
-     *     that does not target service discovery
-     * @param discoveryFault the minimum duration of a fault that is {@linkplain
-     *     Fault#targetsDiscovery designed to test service discovery}
+     * @param maxRandom the upper bound of the random time that is added to the duration of a fault that does not target
+     *     service discovery
+     * @param discoveryFault the minimum duration of a fault that is {@linkplain Fault#targetsDiscovery designed to test
+     *     service discovery}
      */
     record Durations(Duration maxRandom, Duration discoveryFault) {}
 
@@ -141,22 +138,19 @@ final class Nemesis {
     }
 
     /**
-     * Keeps the fault active for a minimum duration, and stops a random service instance during the
-     * fault. The minimum duration is fixed for faults that are designed to test service discovery,
-     * and random for all others.
+     * Keeps the fault active for a minimum duration, and stops a random service instance during the fault. The minimum
+     * duration is fixed for faults that are designed to test service discovery, and random for all others.
      *
-     * <p>If the cluster keeps its quorum, this method also measures the time until a write
-     * succeeds. For a fault that tests service discovery, the method then waits for discovery to
-     * converge. For other faults, the method waits for convergence only half of the time, so some
-     * faults end before the cluster has detected them.
+     * <p>If the cluster keeps its quorum, this method also measures the time until a write succeeds. For a fault that
+     * tests service discovery, the method then waits for discovery to converge. For other faults, the method waits for
+     * convergence only half of the time, so some faults end before the cluster has detected them.
      */
     private void holdFault(Fault faultType, List<Node> victims) {
         long startNanos = System.nanoTime();
-        Duration duration =
-                faultType.targetsDiscovery()
-                        ? durations.discoveryFault()
-                        : MIN_FAULT_DURATION.plusMillis(
-                                random.nextLong(durations.maxRandom().toMillis()));
+        Duration duration = faultType.targetsDiscovery()
+                ? durations.discoveryFault()
+                : MIN_FAULT_DURATION.plusMillis(
+                        random.nextLong(durations.maxRandom().toMillis()));
         boolean untilConverged = faultType.targetsDiscovery() || random.nextBoolean();
 
         discovery.stopInstance(randomNode(cluster.nodes()));
@@ -165,11 +159,11 @@ final class Nemesis {
                     faultType + " " + victims,
                     faultType.effect() == Effect.DISCONNECTED ? victims : List.of(),
                     faultType.effect() == Effect.MAY_EXIT ? victims : List.of());
-            List<Node> writers =
-                    faultType == Fault.WRONG_CLOCKS ? cluster.nodes() : others(victims);
+            List<Node> writers = faultType == Fault.WRONG_CLOCKS ? cluster.nodes() : others(victims);
             recordTime(writableAfter, faultType, millis(timeToWrite(faultType, writers)));
             if (untilConverged) {
-                recordTime(convergedAfter, faultType, discovery.awaitConvergence().toMillis());
+                recordTime(
+                        convergedAfter, faultType, discovery.awaitConvergence().toMillis());
             }
         }
         keepFaultFor(duration.minusNanos(System.nanoTime() - startNanos));
@@ -216,8 +210,7 @@ final class Nemesis {
                     CRASH_LOOP,
                     POWER_CUT_ONE_STAYS_OFF,
                     RETURN_WITHOUT_APPLICATION,
-                    REUSED_ADDRESS ->
-                    List.of(randomNode(cluster.nodes()));
+                    REUSED_ADDRESS -> List.of(randomNode(cluster.nodes()));
             case FULL_DISK, DELAY -> List.of(randomNode(cluster.servers()));
             case CUT_OFF_FOLLOWER_AND_CLIENT -> List.of(follower, randomNode(cluster.clients()));
             case ONE_WAY -> shuffled(List.of(leader, follower));
@@ -225,7 +218,7 @@ final class Nemesis {
             case STRAY_SERVER, OLD_SERVERS_RETURN -> shuffled(cluster.servers()).subList(0, 2);
             case LOSS -> List.of();
             case WRONG_CLOCKS ->
-                    cluster.nodes().stream().filter(node -> random.nextBoolean()).toList();
+                cluster.nodes().stream().filter(node -> random.nextBoolean()).toList();
             case KILL_ALL, POWER_CUT_OF_ALL -> cluster.nodes();
         };
     }
@@ -245,16 +238,9 @@ final class Nemesis {
                 victims.forEach(Node::pause);
                 yield () -> victims.forEach(Node::resume);
             }
-            case CUT_OFF_LEADER, CUT_OFF_FOLLOWER_AND_CLIENT ->
-                    networkFault(() -> cluster.isolate(victims));
-            case DEAF ->
-                    networkFault(() ->
-                            others(victims)
-                                    .forEach(other -> cluster.cut(other, victims.getFirst())));
-            case MUTE ->
-                    networkFault(() ->
-                            others(victims)
-                                    .forEach(other -> cluster.cut(victims.getFirst(), other)));
+            case CUT_OFF_LEADER, CUT_OFF_FOLLOWER_AND_CLIENT -> networkFault(() -> cluster.isolate(victims));
+            case DEAF -> networkFault(() -> others(victims).forEach(other -> cluster.cut(other, victims.getFirst())));
+            case MUTE -> networkFault(() -> others(victims).forEach(other -> cluster.cut(victims.getFirst(), other)));
             case ONE_WAY -> networkFault(() -> cluster.cut(victims.getFirst(), victims.getLast()));
             case LOSS -> networkFault(() -> cluster.loseEverywhere(20));
             case DELAY -> {
@@ -307,8 +293,7 @@ final class Nemesis {
                 awaitResponding(victims);
                 yield () -> discovery.setDead(List.of());
             }
-            case RESTART_WITHOUT_QUORUM ->
-                    restartWithoutQuorum(victims.getFirst(), victims.subList(1, victims.size()));
+            case RESTART_WITHOUT_QUORUM -> restartWithoutQuorum(victims.getFirst(), victims.subList(1, victims.size()));
             case REUSED_ADDRESS -> {
                 reuseAddress(victims.getFirst());
                 yield () -> {
@@ -318,7 +303,8 @@ final class Nemesis {
             }
             case STRAY_SERVER -> {
                 otherClusters.joinServerWithOwnData();
-                keepFaultFor(Duration.ofMillis(random.nextLong(durations.maxRandom().toMillis())));
+                keepFaultFor(
+                        Duration.ofMillis(random.nextLong(durations.maxRandom().toMillis())));
                 cluster.kill(victims);
                 yield () -> {
                     restart.remove();
@@ -345,8 +331,8 @@ final class Nemesis {
     }
 
     /**
-     * Kills the victim and starts an agent of a second cluster at the victim's address. The new
-     * agent is randomly either a server or a client agent.
+     * Kills the victim and starts an agent of a second cluster at the victim's address. The new agent is randomly
+     * either a server or a client agent.
      */
     private void reuseAddress(Node victim) {
         victim.kill();
@@ -356,15 +342,13 @@ final class Nemesis {
         if (random.nextBoolean()) {
             otherClusters.startServer(victim.address());
         } else {
-            otherClusters.startClient(
-                    victim.address(), otherClusters.startServer(cluster.addHost()));
+            otherClusters.startClient(victim.address(), otherClusters.startServer(cluster.addHost()));
         }
     }
 
     /**
-     * Recovers the cluster from one surviving server, as described in {@code
-     * docs/guides/outage-recovery.md}. Then, contrary to that guide, starts the {@code lost}
-     * servers again with their old data.
+     * Recovers the cluster from one surviving server, as described in {@code docs/guides/outage-recovery.md}. Then,
+     * contrary to that guide, starts the {@code lost} servers again with their old data.
      */
     private ActiveFault recoverAndReturnOldServers(List<Node> lost) {
         Node survivor = others(lost).getFirst();
@@ -397,27 +381,23 @@ final class Nemesis {
         Awaitility.await("all servers are voters")
                 .ignoreExceptionsInstanceOf(IOException.class)
                 .until(() -> {
-                    String peers =
-                            cluster.awaitLeader()
-                                    .client()
-                                    .get("/v1/status/peers", REQUEST_TIMEOUT)
-                                    .text();
-                    return cluster.servers().stream()
-                            .allMatch(server -> peers.contains(server.address() + ":"));
+                    String peers = cluster.awaitLeader()
+                            .client()
+                            .get("/v1/status/peers", REQUEST_TIMEOUT)
+                            .text();
+                    return cluster.servers().stream().allMatch(server -> peers.contains(server.address() + ":"));
                 });
     }
 
     /**
-     * Writes large values through an unaffected node. RocksDB preallocates disk space, so only a
-     * large amount of data makes it notice a full disk.
+     * Writes large values through an unaffected node. RocksDB preallocates disk space, so only a large amount of data
+     * makes it notice a full disk.
      */
     private void writeLargeValues(List<Node> victims) {
         Node healthyNode = randomNode(others(victims));
         for (int i = 0; i < LARGE_VALUES; i++) {
             try {
-                healthyNode
-                        .client()
-                        .put("/v1/kv/large/" + i, new byte[LARGE_VALUE_BYTES], REQUEST_TIMEOUT);
+                healthyNode.client().put("/v1/kv/large/" + i, new byte[LARGE_VALUE_BYTES], REQUEST_TIMEOUT);
             } catch (IOException e) {
                 // Ignore the failure. Writes can fail if the server with the full disk is the
                 // leader.
@@ -445,9 +425,9 @@ final class Nemesis {
     }
 
     /**
-     * Sends writes through the given agents until one is acknowledged, and returns the elapsed time
-     * in nanoseconds. Attempts run concurrently, so one that hangs does not delay the others. If no
-     * write succeeds in time, records a violation and returns the timeout.
+     * Sends writes through the given agents until one is acknowledged, and returns the elapsed time in nanoseconds.
+     * Attempts run concurrently, so one that hangs does not delay the others. If no write succeeds in time, records a
+     * violation and returns the timeout.
      */
     private long timeToWrite(Fault faultType, List<Node> agents) {
         long startNanos = System.nanoTime();
@@ -458,21 +438,19 @@ final class Nemesis {
             // the later faults would not be reproducible from the seed.
             Node node = agents.get(ThreadLocalRandom.current().nextInt(agents.size()));
             String key = "/v1/kv/pulse/" + probeCount.incrementAndGet();
-            Thread.ofVirtual()
-                    .name("pulse")
-                    .start(() -> {
-                        try {
-                            if (node.client()
-                                    .put(key, "x".getBytes(UTF_8), REQUEST_TIMEOUT)
-                                    .isOk()) {
-                                written.countDown();
-                            }
-                        } catch (IOException e) {
-                            // A later attempt may succeed.
-                        } catch (InterruptedException e) {
-                            Thread.currentThread().interrupt();
-                        }
-                    });
+            Thread.ofVirtual().name("pulse").start(() -> {
+                try {
+                    if (node.client()
+                            .put(key, "x".getBytes(UTF_8), REQUEST_TIMEOUT)
+                            .isOk()) {
+                        written.countDown();
+                    }
+                } catch (IOException e) {
+                    // A later attempt may succeed.
+                } catch (InterruptedException e) {
+                    Thread.currentThread().interrupt();
+                }
+            });
             try {
                 if (written.await(PROBE_INTERVAL.toMillis(), TimeUnit.MILLISECONDS)) {
                     return System.nanoTime() - startNanos;
@@ -487,8 +465,8 @@ final class Nemesis {
     }
 
     /**
-     * Waits until all given agents respond. Call this before starting a timeout that must not
-     * include the agents' startup time.
+     * Waits until all given agents respond. Call this before starting a timeout that must not include the agents'
+     * startup time.
      */
     private static void awaitResponding(List<Node> nodes) {
         for (Node node : nodes) {
@@ -508,21 +486,27 @@ final class Nemesis {
                     if (faultType == Fault.FULL_DISK) {
                         restartExitedAgents();
                     }
-                    assertThat(cluster.allKnowAll()).as("all members are alive in gossip").isTrue();
+                    assertThat(cluster.allKnowAll())
+                            .as("all members are alive in gossip")
+                            .isTrue();
                     assertThat(failureChecker.failedNodes())
                             .as("failed nodes in the catalog")
                             .isEmpty();
                     for (Node node : cluster.nodes()) {
-                        assertThat(node.agent().isReady()).as("%s is ready", node).isTrue();
-                        assertThat(hasCaughtUp(node)).as("%s has caught up", node).isTrue();
+                        assertThat(node.agent().isReady())
+                                .as("%s is ready", node)
+                                .isTrue();
+                        assertThat(hasCaughtUp(node))
+                                .as("%s has caught up", node)
+                                .isTrue();
                     }
                 });
     }
 
     /**
-     * Returns whether the node passes the readiness probe that a rolling restart waits for. A stale
-     * read would prove nothing, because a server that is behind forwards it. On an overloaded host,
-     * a restarted server can take a minute to replay its Raft log.
+     * Returns whether the node passes the readiness probe that a rolling restart waits for. A stale read would prove
+     * nothing, because a server that is behind forwards it. On an overloaded host, a restarted server can take a minute
+     * to replay its Raft log.
      */
     private static boolean hasCaughtUp(Node node) {
         try {
@@ -536,9 +520,8 @@ final class Nemesis {
     }
 
     /**
-     * Restarts agents that have exited, as a supervisor would. An agent exits when a disk write
-     * fails. It may do so even after disk space has been freed, because RocksDB reports an earlier
-     * failure only on the next write.
+     * Restarts agents that have exited, as a supervisor would. An agent exits when a disk write fails. It may do so
+     * even after disk space has been freed, because RocksDB reports an earlier failure only on the next write.
      */
     private void restartExitedAgents() {
         for (Node node : cluster.unexpectedlyExitedNodes()) {
@@ -547,8 +530,7 @@ final class Nemesis {
         }
     }
 
-    private static void recordTime(
-            Map<Fault, List<Long>> timesByFault, Fault faultType, long millis) {
+    private static void recordTime(Map<Fault, List<Long>> timesByFault, Fault faultType, long millis) {
         timesByFault.computeIfAbsent(faultType, first -> new ArrayList<>()).add(millis);
     }
 
@@ -562,22 +544,18 @@ final class Nemesis {
     }
 
     /**
-     * Returns one line per fault type with the number of injections and the median and maximum of
-     * each measured delay.
+     * Returns one line per fault type with the number of injections and the median and maximum of each measured delay.
      */
     String summary() {
         var lines = new StringBuilder();
-        recoveredAfter.forEach((faultType, recoveryTimes) ->
-                lines.append(
-                        "%-28s %3d times, ms (worst): writable after %s, discovery converged after %s, recovered after %s%n"
-                                .formatted(
-                                        faultType,
-                                        recoveryTimes.size(),
-                                        formatMedianAndMax(
-                                                writableAfter.getOrDefault(faultType, List.of())),
-                                        formatMedianAndMax(
-                                                convergedAfter.getOrDefault(faultType, List.of())),
-                                        formatMedianAndMax(recoveryTimes))));
+        recoveredAfter.forEach((faultType, recoveryTimes) -> lines.append(
+                "%-28s %3d times, ms (worst): writable after %s, discovery converged after %s, recovered after %s%n"
+                        .formatted(
+                                faultType,
+                                recoveryTimes.size(),
+                                formatMedianAndMax(writableAfter.getOrDefault(faultType, List.of())),
+                                formatMedianAndMax(convergedAfter.getOrDefault(faultType, List.of())),
+                                formatMedianAndMax(recoveryTimes))));
         return lines.toString();
     }
 
@@ -585,8 +563,6 @@ final class Nemesis {
         return millis.isEmpty()
                 ? "-"
                 : "%d (%d)"
-                        .formatted(
-                                millis.stream().sorted().toList().get(millis.size() / 2),
-                                Collections.max(millis));
+                        .formatted(millis.stream().sorted().toList().get(millis.size() / 2), Collections.max(millis));
     }
 }

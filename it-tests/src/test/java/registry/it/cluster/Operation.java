@@ -1,12 +1,11 @@
 package registry.it.cluster;
 
 /**
- * One operation on a register, as observed by its client. Every value is written only once, so a
- * value identifies the write that produced it.
+ * One operation on a register, as observed by its client. Every value is written only once, so a value identifies the
+ * write that produced it.
  *
  * @param called when the operation was invoked, in nanoseconds
- * @param returned when the response arrived, in nanoseconds, or {@link Long#MAX_VALUE} if the
- *     outcome is unknown
+ * @param returned when the response arrived, in nanoseconds, or {@link Long#MAX_VALUE} if the outcome is unknown
  */
 record Operation(Action action, long called, long returned) {
     /** The value of a register whose key does not exist. */
@@ -17,15 +16,10 @@ record Operation(Action action, long called, long returned) {
         /** A read that returned {@code value}. */
         record Read(String value) implements Action {}
 
-        /**
-         * A write of {@code value}. If it was not acknowledged, it may or may not have been
-         * applied.
-         */
+        /** A write of {@code value}. If it was not acknowledged, it may or may not have been applied. */
         record Write(String value) implements Action {}
 
-        /**
-         * A check-and-set that writes {@code value} only if the register contains {@code expected}.
-         */
+        /** A check-and-set that writes {@code value} only if the register contains {@code expected}. */
         record Swap(String expected, String value, Outcome outcome) implements Action {}
     }
 

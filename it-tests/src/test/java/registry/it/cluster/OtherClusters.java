@@ -10,11 +10,11 @@ import registry.it.Cluster;
 import registry.it.Node;
 
 /**
- * Starts agents of other clusters on the network of the cluster under test. These agents are called
- * guests. Each of them registers {@link DiscoveryWorkload#FOREIGN_SERVICE}.
+ * Starts agents of other clusters on the network of the cluster under test. These agents are called guests. Each of
+ * them registers {@link DiscoveryWorkload#FOREIGN_SERVICE}.
  *
- * <p>This class can also start former servers of the cluster under test as guests. Those servers do
- * not register the foreign service.
+ * <p>This class can also start former servers of the cluster under test as guests. Those servers do not register the
+ * foreign service.
  */
 final class OtherClusters {
 
@@ -33,10 +33,7 @@ final class OtherClusters {
         return server;
     }
 
-    /**
-     * Starts a client agent that joins the given server, and waits until the client responds or
-     * exits.
-     */
+    /** Starts a client agent that joins the given server, and waits until the client responds or exits. */
     Node startClient(String address, Node server) {
         Node client = prepare(address, Map.of("retry_join", List.of(server.address())));
         client.spawn();
@@ -45,8 +42,8 @@ final class OtherClusters {
     }
 
     /**
-     * Starts a server that bootstraps its own cluster, then restarts it with that data and makes it
-     * join the cluster under test.
+     * Starts a server that bootstraps its own cluster, then restarts it with that data and makes it join the cluster
+     * under test.
      */
     Node joinServerWithOwnData() {
         Node stray = startServer(cluster.addHost());
@@ -59,19 +56,13 @@ final class OtherClusters {
     }
 
     /**
-     * Starts a copy of each stopped server with the same name, address and data. Waits until each
-     * copy responds or exits. The copies use different HTTP and DNS ports than the originals, so
-     * the workloads cannot send requests to them directly.
+     * Starts a copy of each stopped server with the same name, address and data. Waits until each copy responds or
+     * exits. The copies use different HTTP and DNS ports than the originals, so the workloads cannot send requests to
+     * them directly.
      */
     void startOldServers(List<Node> servers) {
         var config =
-                Map.of(
-                        "server",
-                        true,
-                        "bootstrap_expect",
-                        cluster.servers().size(),
-                        "retry_join",
-                        serverAddresses());
+                Map.of("server", true, "bootstrap_expect", cluster.servers().size(), "retry_join", serverAddresses());
         var started = new ArrayList<Node>();
         for (Node server : servers) {
             Node guest = cluster.prepareGuest(server.name(), server.address(), config);

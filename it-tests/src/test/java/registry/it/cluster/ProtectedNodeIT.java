@@ -27,13 +27,7 @@ final class ProtectedNodeIT {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
     private static final String TOKEN = "manager";
     private static final Map<String, Object> ACL =
-            Map.of(
-                    "enabled",
-                    true,
-                    "default_policy",
-                    "deny",
-                    "tokens",
-                    Map.of("initial_management", TOKEN));
+            Map.of("enabled", true, "default_policy", "deny", "tokens", Map.of("initial_management", TOKEN));
 
     @Test
     void nodeOutlastsAnImpostorAndIsRemovedByItsOwnLeave() throws Exception {
@@ -42,25 +36,15 @@ final class ProtectedNodeIT {
             Node owner = cluster.node("c1");
             awaitRememberedMember(owner, server);
             eventually()
-                    .until(() ->
-                            server.get("/v1/catalog/service/web").text().contains(owner.address()));
+                    .until(() -> server.get("/v1/catalog/service/web").text().contains(owner.address()));
             owner.kill();
-            Node impostor =
-                    cluster.prepareGuest(
-                            "c1",
-                            cluster.addHost(),
-                            Map.of(
-                                    "encrypt",
-                                    SharedCluster.KEY,
-                                    "retry_join",
-                                    List.of(server.address())));
+            Node impostor = cluster.prepareGuest(
+                    "c1",
+                    cluster.addHost(),
+                    Map.of("encrypt", SharedCluster.KEY, "retry_join", List.of(server.address())));
             impostor.spawn();
             awaitLog(impostor, "registry force-leave c1");
-            eventually()
-                    .until(() ->
-                            impostor.get("/v1/agent/ready")
-                                    .text()
-                                    .contains("another installation"));
+            eventually().until(() -> impostor.get("/v1/agent/ready").text().contains("another installation"));
             awaitHealth(server, owner, "critical");
 
             owner.spawn();
@@ -73,7 +57,8 @@ final class ProtectedNodeIT {
 
             owner.cli("leave", "-token=" + TOKEN);
             eventually()
-                    .until(() -> server.get("/v1/catalog/node/c1").text().strip().equals("null"));
+                    .until(() ->
+                            server.get("/v1/catalog/node/c1").text().strip().equals("null"));
         }
     }
 
@@ -83,18 +68,14 @@ final class ProtectedNodeIT {
             assumeTrue(cluster.hasNetwork(), "a partition needs network namespaces");
             Node server = cluster.node("s1");
             Node old = cluster.node("c1");
-            Node replacement =
-                    cluster.prepareGuest(
-                            "c1",
-                            cluster.addHost(),
-                            Map.of(
-                                    "encrypt", SharedCluster.KEY,
-                                    "retry_join", List.of(server.address()),
-                                    "service", Map.of("name", "web", "token", TOKEN),
-                                    "check",
-                                            Map.of(
-                                                    "name", "disk", "ttl", "1h", "status",
-                                                    "passing")));
+            Node replacement = cluster.prepareGuest(
+                    "c1",
+                    cluster.addHost(),
+                    Map.of(
+                            "encrypt", SharedCluster.KEY,
+                            "retry_join", List.of(server.address()),
+                            "service", Map.of("name", "web", "token", TOKEN),
+                            "check", Map.of("name", "disk", "ttl", "1h", "status", "passing")));
             // A name conflict can stop an agent that has just joined, but not a restarted one.
             awaitRememberedMember(old, server);
             old.kill();
@@ -106,8 +87,9 @@ final class ProtectedNodeIT {
             readmit(server, replacement);
             awaitPassingInstance(server, replacement);
             awaitFullSync(server, replacement);
-            String session =
-                    server.putJson("/v1/session/create", "{\"Node\": \"c1\"}").path("ID").asText();
+            String session = server.putJson("/v1/session/create", "{\"Node\": \"c1\"}")
+                    .path("ID")
+                    .asText();
 
             cluster.heal();
             awaitLog(old, "this agent keeps running");
@@ -130,17 +112,15 @@ final class ProtectedNodeIT {
             client.agent().reconfigure("acl", Map.of("tokens", Map.of("agent", TOKEN)));
             cluster.restart(cluster.nodes());
             eventually()
-                    .until(() ->
-                            client.client()
-                                    .put(
-                                            "/v1/session/create",
-                                            "{\"NodeChecks\": []}".getBytes(UTF_8),
-                                            REQUEST_TIMEOUT)
-                                    .isOk());
+                    .until(() -> client.client()
+                            .put("/v1/session/create", "{\"NodeChecks\": []}".getBytes(UTF_8), REQUEST_TIMEOUT)
+                            .isOk());
 
             reinstall(client);
 
-            eventually().until(() -> client.get("/v1/session/node/c1").text().strip().equals("[]"));
+            eventually()
+                    .until(() ->
+                            client.get("/v1/session/node/c1").text().strip().equals("[]"));
             awaitHealth(client, client, "passing");
         }
     }
@@ -171,12 +151,11 @@ final class ProtectedNodeIT {
 
             survivor.cli("leave", "-token=" + TOKEN);
             eventually()
-                    .until(() ->
-                            others.getFirst()
-                                    .get("/v1/catalog/node/s1")
-                                    .text()
-                                    .strip()
-                                    .equals("null"));
+                    .until(() -> others.getFirst()
+                            .get("/v1/catalog/node/s1")
+                            .text()
+                            .strip()
+                            .equals("null"));
         }
     }
 
@@ -207,20 +186,16 @@ final class ProtectedNodeIT {
 
     private static void awaitRememberedMember(Node node, Node member) {
         eventually()
-                .untilAsserted(() ->
-                        assertThat(node.agent().dataDir().resolve("serf/members.json"))
-                                .content()
-                                .contains(member.address() + ":"));
+                .untilAsserted(() -> assertThat(node.agent().dataDir().resolve("serf/members.json"))
+                        .content()
+                        .contains(member.address() + ":"));
     }
 
     /** Waits until an agent has read its node, which it proves by removing an unknown service. */
     private static void awaitFullSync(Node server, Node node) throws Exception {
-        server.put(
-                "/v1/catalog/register",
-                """
+        server.put("/v1/catalog/register", """
                 {"Node": "%s", "SkipNodeUpdate": true, "Service": {"Service": "stray"}}
-                """
-                        .formatted(node.name()));
+                """.formatted(node.name()));
         eventually().until(() -> server.getJson("/v1/catalog/service/stray").isEmpty());
     }
 
@@ -232,17 +207,15 @@ final class ProtectedNodeIT {
 
     private static void awaitPassingInstance(Node observer, Node node) {
         eventually()
-                .untilAsserted(() ->
-                        assertThat(observer.get("/v1/health/service/web?passing").text())
-                                .contains(node.address()));
+                .untilAsserted(() -> assertThat(
+                                observer.get("/v1/health/service/web?passing").text())
+                        .contains(node.address()));
     }
 
     private static void awaitHealthyCluster(Node observer) {
         eventually()
                 .until(() ->
-                        observer.get("/v1/operator/autopilot/health")
-                                .text()
-                                .contains("\"FailureTolerance\":1"));
+                        observer.get("/v1/operator/autopilot/health").text().contains("\"FailureTolerance\":1"));
         awaitStatus(observer, "\"Problems\":[]");
     }
 
@@ -258,13 +231,12 @@ final class ProtectedNodeIT {
 
     private static void awaitHealth(Node observer, Node node, String status) {
         eventually()
-                .untilAsserted(() ->
-                        assertThat(observer.get("/v1/health/node/" + node.name()).text())
-                                .contains(status));
+                .untilAsserted(() -> assertThat(
+                                observer.get("/v1/health/node/" + node.name()).text())
+                        .contains(status));
     }
 
     private static ConditionFactory eventually() {
-        return await().pollInterval(Duration.ofMillis(250))
-                .ignoreExceptionsInstanceOf(IOException.class);
+        return await().pollInterval(Duration.ofMillis(250)).ignoreExceptionsInstanceOf(IOException.class);
     }
 }

@@ -25,40 +25,41 @@ final class RaftMultiplierIT {
     @ParameterizedTest
     @ValueSource(ints = {1, 5, 10})
     void staysHealthyPromotesAndFailsOver(int multiplier) throws Exception {
-        try (Cluster cluster =
-                Cluster.of(3).with("performance", Map.of("raft_multiplier", multiplier)).start()) {
+        try (Cluster cluster = Cluster.of(3)
+                .with("performance", Map.of("raft_multiplier", multiplier))
+                .start()) {
             Assumptions.assumeTrue(cluster.hasNetwork());
             Node leader = cluster.awaitLeader();
-            Node follower =
-                    cluster.servers().stream()
-                            .filter(node -> node != leader)
-                            .findFirst()
-                            .orElseThrow();
+            Node follower = cluster.servers().stream()
+                    .filter(node -> node != leader)
+                    .findFirst()
+                    .orElseThrow();
             follower.leave();
             await().until(() -> !hasThreeHealthyVoters(leader));
             follower.wipe();
             follower.restart();
-            await().atMost(TIMEOUT)
-                    .during(Duration.ofSeconds(10))
-                    .until(() -> hasThreeHealthyVoters(leader));
+            await().atMost(TIMEOUT).during(Duration.ofSeconds(10)).until(() -> hasThreeHealthyVoters(leader));
 
-            assertThat(leader.client().put("/v1/kv/key", new byte[1], TIMEOUT).isOk()).isTrue();
+            assertThat(leader.client().put("/v1/kv/key", new byte[1], TIMEOUT).isOk())
+                    .isTrue();
             cluster.isolate(leader);
-            await().pollInterval(Duration.ofMillis(10))
-                    .until(() -> {
-                        String known = Json.tree(follower.get("/v1/status/leader").body()).asText();
-                        return !known.isEmpty() && !known.startsWith(leader.address() + ":");
-                    });
+            await().pollInterval(Duration.ofMillis(10)).until(() -> {
+                String known =
+                        Json.tree(follower.get("/v1/status/leader").body()).asText();
+                return !known.isEmpty() && !known.startsWith(leader.address() + ":");
+            });
             await().pollDelay(Duration.ofSeconds(1)).until(() -> true);
             assertThat(leader.get("/v1/kv/key").status())
                     .as("a default read, a second after the successor's election")
                     .isEqualTo(500);
-            assertThat(follower.client().put("/v1/kv/key", new byte[2], TIMEOUT).isOk()).isTrue();
+            assertThat(follower.client().put("/v1/kv/key", new byte[2], TIMEOUT).isOk())
+                    .isTrue();
         }
     }
 
     private static boolean hasThreeHealthyVoters(Node leader) throws Exception {
         JsonNode health = Json.tree(leader.get("/v1/operator/autopilot/health").body());
-        return health.path("Healthy").asBoolean() && health.path("FailureTolerance").asInt() == 1;
+        return health.path("Healthy").asBoolean()
+                && health.path("FailureTolerance").asInt() == 1;
     }
 }

@@ -20,10 +20,9 @@ import registry.it.cluster.Operation.Action;
 import registry.it.cluster.Operation.Outcome;
 
 /**
- * A workload that sends consistent reads, writes and check-and-set operations to a few keys through
- * every agent, and verifies that the history of each key is linearizable. The workload regularly
- * switches to new keys to keep the histories short. A write with an unknown outcome is recorded as
- * possibly applied.
+ * A workload that sends consistent reads, writes and check-and-set operations to a few keys through every agent, and
+ * verifies that the history of each key is linearizable. The workload regularly switches to new keys to keep the
+ * histories short. A write with an unknown outcome is recorded as possibly applied.
  */
 final class RegisterWorkload extends Workload {
     private static final int WORKERS_PER_AGENT = 2;
@@ -92,7 +91,8 @@ final class RegisterWorkload extends Workload {
             if (response.status() == 200) {
                 JsonNode pair = JSON.readTree(response.body()).get(0);
                 byte[] value = Base64.getDecoder().decode(pair.get("Value").asText());
-                result = new ReadResult(new String(value, UTF_8), pair.get("ModifyIndex").asLong());
+                result = new ReadResult(
+                        new String(value, UTF_8), pair.get("ModifyIndex").asLong());
             }
             recordOperation(key, new Action.Read(result.value()), called, returned);
             return result;
@@ -107,11 +107,7 @@ final class RegisterWorkload extends Workload {
         String value = "v" + valueSequence.incrementAndGet();
         long called = System.nanoTime();
         boolean acknowledged = !put(client, key, value).isEmpty();
-        recordOperation(
-                key,
-                new Action.Write(value),
-                called,
-                acknowledged ? System.nanoTime() : Long.MAX_VALUE);
+        recordOperation(key, new Action.Write(value), called, acknowledged ? System.nanoTime() : Long.MAX_VALUE);
     }
 
     private void swap(RegistryClient client, String key) throws InterruptedException {
@@ -123,21 +119,19 @@ final class RegisterWorkload extends Workload {
         long called = System.nanoTime();
         String response = put(client, key + "?cas=" + result.index(), value);
         long returned = response.isEmpty() ? Long.MAX_VALUE : System.nanoTime();
-        Outcome outcome =
-                switch (response) {
-                    case "true" -> Outcome.APPLIED;
-                    case "false" -> Outcome.REJECTED;
-                    default -> Outcome.UNKNOWN;
-                };
+        Outcome outcome = switch (response) {
+            case "true" -> Outcome.APPLIED;
+            case "false" -> Outcome.REJECTED;
+            default -> Outcome.UNKNOWN;
+        };
         recordOperation(key, new Action.Swap(result.value(), value, outcome), called, returned);
     }
 
     /**
-     * Writes the value to the key. Returns the response body, or an empty string if the outcome of
-     * the write is unknown.
+     * Writes the value to the key. Returns the response body, or an empty string if the outcome of the write is
+     * unknown.
      */
-    private static String put(RegistryClient client, String key, String value)
-            throws InterruptedException {
+    private static String put(RegistryClient client, String key, String value) throws InterruptedException {
         try {
             var response = client.put("/v1/kv/" + key, value.getBytes(UTF_8), REQUEST_TIMEOUT);
             if (response.status() == 200) {

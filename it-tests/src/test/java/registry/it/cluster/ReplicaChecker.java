@@ -18,24 +18,22 @@ import registry.it.Node;
 /** Checks that all servers have the same state after writes have stopped. */
 final class ReplicaChecker {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
-    private static final List<String> QUERY_PATHS =
-            List.of(
-                    "/v1/kv/?recurse&stale",
-                    "/v1/catalog/nodes?stale",
-                    "/v1/catalog/services?stale",
-                    "/v1/health/state/any?stale",
-                    "/v1/health/history?stale",
-                    "/v1/catalog/service/acknowledged?stale");
+    private static final List<String> QUERY_PATHS = List.of(
+            "/v1/kv/?recurse&stale",
+            "/v1/catalog/nodes?stale",
+            "/v1/catalog/services?stale",
+            "/v1/health/state/any?stale",
+            "/v1/health/history?stale",
+            "/v1/catalog/service/acknowledged?stale");
 
     private ReplicaChecker() {}
 
     /**
-     * Waits up to 60 seconds for the servers to return identical responses to stale reads. Returns
-     * a description of each remaining difference, or an empty list if there is none.
+     * Waits up to 60 seconds for the servers to return identical responses to stale reads. Returns a description of
+     * each remaining difference, or an empty list if there is none.
      */
     static List<String> differences(Cluster cluster) {
-        return differences(
-                cluster.servers().stream().collect(Collectors.toMap(Node::name, Node::client)));
+        return differences(cluster.servers().stream().collect(Collectors.toMap(Node::name, Node::client)));
     }
 
     /** Compares the servers with these names and clients; see {@link #differences(Cluster)}. */
@@ -63,10 +61,7 @@ final class ReplicaChecker {
         return differences;
     }
 
-    /**
-     * Returns the status, index, length and checksum of a response, followed by the body if it is
-     * short.
-     */
+    /** Returns the status, index, length and checksum of a response, followed by the body if it is short. */
     private static String fingerprint(RegistryClient server, String path) {
         try {
             var response = server.get(path, REQUEST_TIMEOUT);

@@ -15,9 +15,7 @@ import java.util.stream.Stream;
 import registry.it.JvmFootprint;
 import registry.it.ProcessStats;
 
-/**
- * Samples the memory, open files, threads and disk usage of processes over time to detect leaks.
- */
+/** Samples the memory, open files, threads and disk usage of processes over time to detect leaks. */
 final class ResourceUsage {
     private final Map<String, MonitoredProcess> processes = new LinkedHashMap<>();
 
@@ -25,8 +23,8 @@ final class ResourceUsage {
     private record MonitoredProcess(long pid, boolean isJvm, Path dataDir, List<long[]> samples) {}
 
     /**
-     * A measured resource and the amount by which it may grow without counting as a leak. Growth of
-     * up to 10% is always tolerated, even if it exceeds this amount.
+     * A measured resource and the amount by which it may grow without counting as a leak. Growth of up to 10% is always
+     * tolerated, even if it exceeds this amount.
      */
     private enum Metric {
         MEMORY("memory (MB)", 12),
@@ -56,28 +54,30 @@ final class ResourceUsage {
 
     /** Returns the number of samples that every process has. */
     synchronized int sampleCount() {
-        return processes.values().stream().mapToInt(each -> each.samples.size()).min().orElse(0);
+        return processes.values().stream()
+                .mapToInt(each -> each.samples.size())
+                .min()
+                .orElse(0);
     }
 
     /** Adds a sample of each process. */
     synchronized void takeSample() throws IOException {
         for (MonitoredProcess process : processes.values()) {
             Path proc = Path.of("/proc", Long.toString(process.pid));
-            process.samples.add(
-                    new long[] {
-                        ProcessStats.of(process.pid).residentBytes() >> 20,
-                        process.isJvm ? JvmFootprint.liveHeapBytes(process.pid) >> 10 : 0,
-                        listFiles(proc.resolve("fd")).size(),
-                        listFiles(proc.resolve("task")).size(),
-                        directorySize(process.dataDir) >> 20
-                    });
+            process.samples.add(new long[] {
+                ProcessStats.of(process.pid).residentBytes() >> 20,
+                process.isJvm ? JvmFootprint.liveHeapBytes(process.pid) >> 10 : 0,
+                listFiles(proc.resolve("fd")).size(),
+                listFiles(proc.resolve("task")).size(),
+                directorySize(process.dataDir) >> 20
+            });
         }
     }
 
     /**
-     * Returns a description of each metric whose median grew by more than its tolerance from the
-     * middle third of the run to the last third. The first third is ignored because caches and
-     * pools are still filling. Peaks would mistake a brief spike in resident memory for a leak.
+     * Returns a description of each metric whose median grew by more than its tolerance from the middle third of the
+     * run to the last third. The first third is ignored because caches and pools are still filling. Peaks would mistake
+     * a brief spike in resident memory for a leak.
      */
     synchronized List<String> suspectedLeaks() {
         var leaks = new ArrayList<String>();
@@ -86,31 +86,22 @@ final class ResourceUsage {
                 long before = medians(process, metric).get(1);
                 long after = medians(process, metric).get(2);
                 if (after > before + Math.max(metric.toleratedGrowth, before / 10)) {
-                    leaks.add(
-                            "%s of %s grew from %d to %d"
-                                    .formatted(metric.title, name, before, after));
+                    leaks.add("%s of %s grew from %d to %d".formatted(metric.title, name, before, after));
                 }
             }
         });
         return leaks;
     }
 
-    /**
-     * Returns a table of each process's CPU time, and its median memory in each third of the run.
-     */
+    /** Returns a table of each process's CPU time, and its median memory in each third of the run. */
     synchronized String report() {
         String row = "%-18s%-26s%-26s%s%n";
-        var table =
-                new StringBuilder(
-                        row.formatted(
-                                "process", Metric.LIVE_HEAP.title, Metric.MEMORY.title, "CPU (s)"));
-        processes.forEach((name, process) ->
-                table.append(
-                        row.formatted(
-                                name,
-                                process.isJvm ? medians(process, Metric.LIVE_HEAP) : "",
-                                medians(process, Metric.MEMORY),
-                                ProcessStats.of(process.pid).cpu().toSeconds())));
+        var table = new StringBuilder(row.formatted("process", Metric.LIVE_HEAP.title, Metric.MEMORY.title, "CPU (s)"));
+        processes.forEach((name, process) -> table.append(row.formatted(
+                name,
+                process.isJvm ? medians(process, Metric.LIVE_HEAP) : "",
+                medians(process, Metric.MEMORY),
+                ProcessStats.of(process.pid).cpu().toSeconds())));
         return table.toString();
     }
 
@@ -123,8 +114,10 @@ final class ResourceUsage {
     }
 
     private static long median(List<long[]> samples, Metric metric) {
-        long[] values =
-                samples.stream().mapToLong(sample -> sample[metric.ordinal()]).sorted().toArray();
+        long[] values = samples.stream()
+                .mapToLong(sample -> sample[metric.ordinal()])
+                .sorted()
+                .toArray();
         return values[values.length / 2];
     }
 
@@ -135,14 +128,11 @@ final class ResourceUsage {
         processes.forEach((process, watched) -> {
             for (int i = 0; i < watched.samples.size(); i++) {
                 long[] sample = watched.samples.get(i);
-                rows.add(
-                        process
-                                + ","
-                                + i
-                                + ","
-                                + Arrays.stream(sample)
-                                        .mapToObj(Long::toString)
-                                        .collect(Collectors.joining(",")));
+                rows.add(process
+                        + ","
+                        + i
+                        + ","
+                        + Arrays.stream(sample).mapToObj(Long::toString).collect(Collectors.joining(",")));
             }
         });
         Files.write(file, rows);

@@ -27,8 +27,8 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * Tests changes to the Raft configuration with three initial servers and two that join later. Each
- * test starts and ends with three healthy voters. {@link MixedFaultsIT} tests random faults.
+ * Tests changes to the Raft configuration with three initial servers and two that join later. Each test starts and ends
+ * with three healthy voters. {@link MixedFaultsIT} tests random faults.
  */
 @ExtendWith(NodeLogs.class)
 final class ServersIT {
@@ -50,10 +50,9 @@ final class ServersIT {
 
     @AfterEach
     void awaitThreeHealthyVoters() {
-        await().untilAsserted(() ->
-                assertThat(initialServers())
-                        .allMatch(node -> voters(node).equals(addresses(initialServers())))
-                        .allMatch(ServersIT::canRead));
+        await().untilAsserted(() -> assertThat(initialServers())
+                .allMatch(node -> voters(node).equals(addresses(initialServers())))
+                .allMatch(ServersIT::canRead));
     }
 
     @Test
@@ -111,10 +110,9 @@ final class ServersIT {
     @Tag("soak")
     @Test
     void growsToFiveServersAndShrinksToThree() {
-        List<Node> addedServers =
-                cluster.servers().stream()
-                        .filter(node -> !initialServers().contains(node))
-                        .toList();
+        List<Node> addedServers = cluster.servers().stream()
+                .filter(node -> !initialServers().contains(node))
+                .toList();
         cluster.restart(addedServers);
         awaitVoters(cluster.servers());
         Node leader = cluster.awaitLeader();
@@ -132,30 +130,22 @@ final class ServersIT {
         Node leader = cluster.awaitLeader();
         Node next = initialServersExcept(leader).getFirst();
         // On an overloaded host, an election can replace the leader while the command starts.
-        await().pollDelay(Duration.ZERO)
-                .untilAsserted(() -> {
-                    Node current = cluster.awaitLeader();
-                    String leaderRow =
-                            current.name() + " .*" + current.address() + ":8300 +leader +true";
-                    String list = next.cli("operator", "raft", "list-peers").out();
-                    assertThat(list.lines()).hasSize(4);
-                    assertThat(list).containsPattern(leaderRow);
-                });
+        await().pollDelay(Duration.ZERO).untilAsserted(() -> {
+            Node current = cluster.awaitLeader();
+            String leaderRow = current.name() + " .*" + current.address() + ":8300 +leader +true";
+            String list = next.cli("operator", "raft", "list-peers").out();
+            assertThat(list.lines()).hasSize(4);
+            assertThat(list).containsPattern(leaderRow);
+        });
         long transferTerm = transferLeadership(next);
         await().untilAsserted(() ->
-                assertThat(getBody(leader, "/v1/operator/autopilot/health"))
-                        .contains("\"FailureTolerance\":1"));
+                assertThat(getBody(leader, "/v1/operator/autopilot/health")).contains("\"FailureTolerance\":1"));
         Node dead = initialServersExcept(next).getFirst();
         dead.kill();
-        await().untilAsserted(() ->
-                assertThat(
-                                next.cli(
-                                                "operator",
-                                                "raft",
-                                                "remove-peer",
-                                                "-address=" + dead.address() + ":8300")
-                                        .exit())
-                        .isZero());
+        await().untilAsserted(() -> assertThat(
+                        next.cli("operator", "raft", "remove-peer", "-address=" + dead.address() + ":8300")
+                                .exit())
+                .isZero());
         assertThat(voters(next)).isEqualTo(addresses(initialServersExcept(dead)));
         dead.restart();
         awaitVoters(initialServers());
@@ -192,9 +182,8 @@ final class ServersIT {
         awaitWrite(others);
         await().during(Duration.ofSeconds(3))
                 .atMost(TIMEOUT)
-                .until(() ->
-                        !getBody(others.getFirst(), "/v1/operator/raft/configuration")
-                                .contains(removed.address() + ":"));
+                .until(() -> !getBody(others.getFirst(), "/v1/operator/raft/configuration")
+                        .contains(removed.address() + ":"));
 
         // The restart ends the delay, which only the former leader measures.
         removed.kill();
@@ -223,19 +212,14 @@ final class ServersIT {
 
     private static void awaitVoters(List<Node> nodes) {
         await().untilAsserted(() ->
-                assertThat(nodes)
-                        .allSatisfy(node -> assertThat(voters(node)).isEqualTo(addresses(nodes))));
+                assertThat(nodes).allSatisfy(node -> assertThat(voters(node)).isEqualTo(addresses(nodes))));
     }
 
-    /**
-     * Returns the voters' addresses as reported by the given server, or an empty set if the request
-     * fails.
-     */
+    /** Returns the voters' addresses as reported by the given server, or an empty set if the request fails. */
     private static Set<String> voters(Node node) {
         try {
             var voters = new TreeSet<String>();
-            JSON.readTree(getBody(node, "/v1/status/peers"))
-                    .forEach(peer -> voters.add(peer.asText()));
+            JSON.readTree(getBody(node, "/v1/status/peers")).forEach(peer -> voters.add(peer.asText()));
             return voters;
         } catch (IOException e) {
             return Set.of();
@@ -312,7 +296,9 @@ final class ServersIT {
 
     private static boolean tryWrite(Node node, String path, String value) {
         try {
-            return node.client().put(path, value.getBytes(UTF_8), REQUEST_TIMEOUT).isOk();
+            return node.client()
+                    .put(path, value.getBytes(UTF_8), REQUEST_TIMEOUT)
+                    .isOk();
         } catch (IOException e) {
             return false;
         } catch (InterruptedException e) {

@@ -5,9 +5,8 @@ import registry.it.Cluster;
 import registry.it.Node;
 
 /**
- * A cluster of three servers and two clients with encrypted gossip, shared by the tests in this
- * JVM. A test may kill, freeze and partition nodes. It must use unique names for the services and
- * keys that it writes.
+ * A cluster of three servers and two clients with encrypted gossip, shared by the tests in this JVM. A test may kill,
+ * freeze and partition nodes. It must use unique names for the services and keys that it writes.
  */
 public final class SharedCluster {
     /** The gossip encryption key. */
@@ -20,8 +19,8 @@ public final class SharedCluster {
     private SharedCluster() {}
 
     /**
-     * Returns the cluster, which is started on the first call. Removes network faults, resumes
-     * paused nodes and restarts stopped ones. Blocks until all nodes are ready and see each other.
+     * Returns the cluster, which is started on the first call. Removes network faults, resumes paused nodes and
+     * restarts stopped ones. Blocks until all nodes are ready and see each other.
      */
     public static synchronized Cluster healthy() {
         Cluster shared = cluster;
@@ -34,7 +33,8 @@ public final class SharedCluster {
             shared.heal();
         }
         shared.nodes().stream().filter(node -> node.agent().isAlive()).forEach(Node::resume);
-        shared.restart(shared.nodes().stream().filter(node -> !node.agent().isAlive()).toList());
+        shared.restart(
+                shared.nodes().stream().filter(node -> !node.agent().isAlive()).toList());
         shared.awaitMembers(SIZE);
         shared.nodes().forEach(node -> node.agent().awaitReady());
         return shared;

@@ -20,8 +20,8 @@ import registry.it.NodeLogs;
 @ExtendWith(NodeLogs.class)
 final class SlowLeaderIT {
     /**
-     * The latency in each direction. A round trip takes longer than the election timeout of one
-     * second, but not long enough for the leader to step down.
+     * The latency in each direction. A round trip takes longer than the election timeout of one second, but not long
+     * enough for the leader to step down.
      */
     private static final Duration LATENCY = Duration.ofMillis(510);
 
@@ -32,16 +32,16 @@ final class SlowLeaderIT {
         try (Cluster cluster = Cluster.of(3).start()) {
             Assumptions.assumeTrue(cluster.hasNetwork());
             Node leader = cluster.awaitLeader();
-            List<URI> agents = cluster.nodes().stream().map(node -> node.client().agent()).toList();
+            List<URI> agents =
+                    cluster.nodes().stream().map(node -> node.client().agent()).toList();
             // Continuous writes keep the followers from starting an election.
             try (var writes = new DurabilityWorkload(agents, Duration.ofMillis(20))) {
                 writes.start();
                 await().until(() -> writes.count() > 0);
                 cluster.delay(leader, LATENCY);
-                assertThat(
-                                leader.client()
-                                        .put("/v1/kv/key", "value".getBytes(UTF_8), TIMEOUT)
-                                        .text())
+                assertThat(leader.client()
+                                .put("/v1/kv/key", "value".getBytes(UTF_8), TIMEOUT)
+                                .text())
                         .isEqualTo("true");
 
                 for (Node node : cluster.nodes()) {

@@ -24,15 +24,14 @@ final class SlowWanLinkIT {
     @Test
     void connectsOverSlowLinkAndDetectsDeadLink(@TempDir Path directory) throws Exception {
         Certificates certificates = Certificates.in(directory);
-        try (Cluster cluster =
-                Cluster.of(2)
-                        .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
-                        .with("ca_file", certificates.ca().toString())
-                        .with("cert_file", certificates.agent().toString())
-                        .with("key_file", certificates.agentKey().toString())
-                        .with("verify_incoming_rpc", true)
-                        .with("verify_outgoing", true)
-                        .prepare()) {
+        try (Cluster cluster = Cluster.of(2)
+                .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
+                .with("ca_file", certificates.ca().toString())
+                .with("cert_file", certificates.agent().toString())
+                .with("key_file", certificates.agentKey().toString())
+                .with("verify_incoming_rpc", true)
+                .with("verify_outgoing", true)
+                .prepare()) {
             assumeTrue(cluster.hasNetwork(), "network namespaces are not available");
             for (Node server : cluster.servers()) {
                 server.agent().reconfigure("bootstrap_expect", 1);

@@ -17,8 +17,8 @@ import registry.test.Agent;
 import registry.test.TestClusterExtension;
 
 /**
- * Verifies that a server installs a snapshot after it has fallen behind the leader's compacted log.
- * The blocking queries on that server must wake up, and no index may decrease.
+ * Verifies that a server installs a snapshot after it has fallen behind the leader's compacted log. The blocking
+ * queries on that server must wake up, and no index may decrease.
  */
 final class SnapshotInstallIT {
     private static final int VALUE_BYTES = 100_000;
@@ -30,11 +30,10 @@ final class SnapshotInstallIT {
     @Test
     void wakesBlockingQueriesWhenServerInstallsSnapshot() throws Exception {
         Agent leader = cluster.awaitLeader();
-        Agent lagging =
-                cluster.servers().stream()
-                        .filter(agent -> agent != leader)
-                        .findFirst()
-                        .orElseThrow();
+        Agent lagging = cluster.servers().stream()
+                .filter(agent -> agent != leader)
+                .findFirst()
+                .orElseThrow();
         List<URI> agents = new ArrayList<>(List.of(leader.http()));
         cluster.agents().stream()
                 .filter(agent -> agent != leader)
@@ -62,20 +61,16 @@ final class SnapshotInstallIT {
 
             watchers.stop();
             assertThat(watchers.violations()).isEmpty();
-            Map<String, RegistryClient> servers =
-                    cluster.servers().stream()
-                            .collect(
-                                    Collectors.toMap(
-                                            Agent::name,
-                                            server -> new RegistryClient(server.http(), null)));
+            Map<String, RegistryClient> servers = cluster.servers().stream()
+                    .collect(Collectors.toMap(Agent::name, server -> new RegistryClient(server.http(), null)));
             assertThat(ReplicaChecker.differences(servers)).isEmpty();
             System.out.printf("snapshot installation: %d watch rounds%n", watchers.rounds());
         }
     }
 
     /**
-     * Writes 8 MB to the Raft log, so that the leader compacts it. The writes overwrite the same
-     * ten keys, which keeps the stored data at 1 MB.
+     * Writes 8 MB to the Raft log, so that the leader compacts it. The writes overwrite the same ten keys, which keeps
+     * the stored data at 1 MB.
      */
     private static void fillLog() {
         var random = new Random(1);

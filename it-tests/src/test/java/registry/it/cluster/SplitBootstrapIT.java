@@ -33,8 +33,7 @@ final class SplitBootstrapIT {
             Node second = servers.get(1);
             List<Node> shared = servers.subList(2, 4);
             awaitVotes(cluster, Map.of(first, shared, second, shared));
-            awaitVotes(
-                    cluster, Map.of(shared.get(0), List.of(first), shared.get(1), List.of(second)));
+            awaitVotes(cluster, Map.of(shared.get(0), List.of(first), shared.get(1), List.of(second)));
 
             cluster.heal();
 
@@ -105,9 +104,8 @@ final class SplitBootstrapIT {
         Set<String> clusterIds = new HashSet<>();
         for (Node server : cluster.servers()) {
             await().ignoreExceptions()
-                    .untilAsserted(() ->
-                            assertThat(server.getJson("/v1/status/peers"))
-                                    .hasSameSizeAs(cluster.servers()));
+                    .untilAsserted(
+                            () -> assertThat(server.getJson("/v1/status/peers")).hasSameSizeAs(cluster.servers()));
             clusterIds.add(raftStat(server, "cluster_id"));
         }
         assertThat(clusterIds).singleElement().isNotEqualTo("");

@@ -23,8 +23,7 @@ import registry.it.NodeLogs;
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
 final class ToleratedPauseIT {
-    private static final Map<String, Object> GOSSIP =
-            Map.of("probe_interval", "5s", "suspicion_mult", 6);
+    private static final Map<String, Object> GOSSIP = Map.of("probe_interval", "5s", "suspicion_mult", 6);
     private static final Duration FREEZE_DURATION = Duration.ofSeconds(25);
 
     /** Ends just after a TCP retransmission, which causes the longest stall. */
@@ -74,9 +73,8 @@ final class ToleratedPauseIT {
 
         // The documented limit of the stall is about the duration of the outage.
         await().atMost(OUTAGE_DURATION.plusSeconds(10))
-                .untilAsserted(() ->
-                        assertThat(eventNames(client))
-                                .containsExactly("before", "early", "late", "after"));
+                .untilAsserted(
+                        () -> assertThat(eventNames(client)).containsExactly("before", "early", "late", "after"));
         assertThat(heldLocks(leader)).isEqualTo(1);
         client.leave();
         await().until(() -> leader.getJson("/v1/health/service/db").isEmpty());
@@ -111,7 +109,9 @@ final class ToleratedPauseIT {
         cluster.node("s4").restart();
 
         await().until(() -> leader.get("/v1/health/summary").text().contains("2 of 3 servers"));
-        assertThat(passingNodes(leader)).as("the voter is reported before it fails").hasSize(4);
+        assertThat(passingNodes(leader))
+                .as("the voter is reported before it fails")
+                .hasSize(4);
         assertThat(voters(leader)).containsExactlyInAnyOrder("s1", "s2", "s3");
 
         await().untilAsserted(() ->
@@ -122,9 +122,9 @@ final class ToleratedPauseIT {
         assertThat(leader.getJson("/v1/health/summary").path("Problems"))
                 .filteredOn(problem -> problem.path("Kind").asText().equals("node_unreachable"))
                 .isNotEmpty()
-                .allSatisfy(problem ->
-                        assertThat(Instant.parse(problem.path("Since").asText()))
-                                .isCloseTo(diedAt, within(10, SECONDS)));
+                .allSatisfy(problem -> assertThat(
+                                Instant.parse(problem.path("Since").asText()))
+                        .isCloseTo(diedAt, within(10, SECONDS)));
     }
 
     private static void registerAndLock(Node node) throws Exception {

@@ -16,8 +16,8 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * Fills, empties, restores and restarts three servers whose heaps differ by a factor of up to 32,
- * with each server as the leader.
+ * Fills, empties, restores and restarts three servers whose heaps differ by a factor of up to 32, with each server as
+ * the leader.
  */
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
@@ -66,43 +66,39 @@ final class UnequalHeapsIT {
         String named = HEAP_ERROR + " \"" + smallest.name() + "\"";
         assertThat(error).contains(named);
         await().untilAsserted(() ->
-                assertThat(summary(client))
-                        .contains(PROBLEM, "New keys are rejected", "server " + smallest.name()));
-        byte[] node =
-                "{\"Node\": \"n%d\", \"Address\": \"10.0.0.1\"}".formatted(nextKey).getBytes(UTF_8);
+                assertThat(summary(client)).contains(PROBLEM, "New keys are rejected", "server " + smallest.name()));
+        byte[] node = "{\"Node\": \"n%d\", \"Address\": \"10.0.0.1\"}"
+                .formatted(nextKey)
+                .getBytes(UTF_8);
         await().until(() -> client.put("/v1/catalog/register", node, TIMEOUT).isOk());
 
         String keys = keys(client, "consistent");
-        assertThat(restore(client, save(client)))
-                .startsWith("500")
-                .contains(named, "REGISTRY_HEAP=");
+        assertThat(restore(client, save(client))).startsWith("500").contains(named, "REGISTRY_HEAP=");
         assertThat(keys(client, "consistent")).isEqualTo(keys);
 
         smallest.kill();
         smallest.restart();
         await().ignoreExceptions().until(() -> keys(smallest.client(), "stale").equals(keys));
 
-        await().until(() ->
-                client.send("DELETE", "/v1/kv/fill/?recurse", new byte[0], TIMEOUT).isOk());
+        await().until(() -> client.send("DELETE", "/v1/kv/fill/?recurse", new byte[0], TIMEOUT)
+                .isOk());
         await().until(() -> putNewKey(client).isOk());
         await().until(() -> !summary(client).contains(PROBLEM));
         assertThat(restore(client, small)).isEqualTo("200 ");
     }
 
     private static void transferLeadership(Cluster cluster, Node to) throws Exception {
-        String id =
-                new ObjectMapper()
-                        .readTree(to.client().get("/v1/agent/self", TIMEOUT).body())
-                        .at("/Config/NodeID")
-                        .asText();
-        await().ignoreExceptions()
-                .until(() -> {
-                    String path = "/v1/operator/raft/transfer-leader?id=" + id;
-                    if (cluster.awaitLeader() != to) {
-                        to.client().send("POST", path, new byte[0], TIMEOUT);
-                    }
-                    return cluster.awaitLeader() == to;
-                });
+        String id = new ObjectMapper()
+                .readTree(to.client().get("/v1/agent/self", TIMEOUT).body())
+                .at("/Config/NodeID")
+                .asText();
+        await().ignoreExceptions().until(() -> {
+            String path = "/v1/operator/raft/transfer-leader?id=" + id;
+            if (cluster.awaitLeader() != to) {
+                to.client().send("POST", path, new byte[0], TIMEOUT);
+            }
+            return cluster.awaitLeader() == to;
+        });
     }
 
     private RegistryClient.Response putNewKey(RegistryClient client) throws Exception {

@@ -14,11 +14,10 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 
 /**
- * A workload that detects lost wakeups of blocking queries. Two watchers per agent watch the same
- * key, one in the default and one in the stale consistency mode. Before it writes the key again,
- * the workload waits until all watchers have seen the previous value or a lost wakeup has been
- * recorded. A later write therefore cannot hide a lost wakeup. The index that a watcher receives
- * must never decrease.
+ * A workload that detects lost wakeups of blocking queries. Two watchers per agent watch the same key, one in the
+ * default and one in the stale consistency mode. Before it writes the key again, the workload waits until all watchers
+ * have seen the previous value or a lost wakeup has been recorded. A later write therefore cannot hide a lost wakeup.
+ * The index that a watcher receives must never decrease.
  */
 final class WatchWorkload extends Workload {
     private static final Duration WAIT_TIME = Duration.ofSeconds(40);
@@ -56,8 +55,8 @@ final class WatchWorkload extends Workload {
     /**
      * Creates a workload that writes through the first agent.
      *
-     * @param wakeupTimeout the time within which every watcher must see a write. It starts when the
-     *     write is acknowledged or when the last fault ends, whichever is later.
+     * @param wakeupTimeout the time within which every watcher must see a write. It starts when the write is
+     *     acknowledged or when the last fault ends, whichever is later.
      */
     WatchWorkload(List<URI> agents, ActiveFaults activeFaults, Duration wakeupTimeout) {
         super(Duration.ofMillis(1));
@@ -97,19 +96,14 @@ final class WatchWorkload extends Workload {
         LockSupport.parkNanos(POLL_INTERVAL.toNanos());
     }
 
-    /**
-     * Returns the key's {@code ModifyIndex}, or 0 if the key does not exist or the read is
-     * rejected.
-     */
-    private static long modifyIndex(RegistryClient client)
-            throws IOException, InterruptedException {
+    /** Returns the key's {@code ModifyIndex}, or 0 if the key does not exist or the read is rejected. */
+    private static long modifyIndex(RegistryClient client) throws IOException, InterruptedException {
         var response = client.get(KEY, WRITE_TIMEOUT);
         return response.isOk() ? Json.tree(response.body()).at("/0/ModifyIndex").asLong() : 0;
     }
 
     private void awaitAll(long number) {
-        while (isRunning()
-                && watchers.stream().anyMatch(watcher -> watcher.lastSeenValue < number)) {
+        while (isRunning() && watchers.stream().anyMatch(watcher -> watcher.lastSeenValue < number)) {
             long now = System.nanoTime();
             if (activeFaults.isFaultFree()
                     && now - acknowledgedAt > wakeupTimeout.toNanos()
@@ -118,14 +112,8 @@ final class WatchWorkload extends Workload {
                         .filter(watcher -> watcher.lastSeenValue < number && !watcher.reported)
                         .forEach(watcher -> {
                             watcher.reported = true;
-                            violations.add(
-                                    "%s did not see value %d within %s; it last saw value %d at index %d"
-                                            .formatted(
-                                                    watcher,
-                                                    number,
-                                                    wakeupTimeout,
-                                                    watcher.lastSeenValue,
-                                                    watcher.index));
+                            violations.add("%s did not see value %d within %s; it last saw value %d at index %d"
+                                    .formatted(watcher, number, wakeupTimeout, watcher.lastSeenValue, watcher.index));
                         });
                 return;
             }
@@ -136,15 +124,12 @@ final class WatchWorkload extends Workload {
     private void watch(RegistryClient client, Watcher watcher) throws InterruptedException {
         try {
             String queryString =
-                    "?raw&index=%d&wait=%ds%s"
-                            .formatted(watcher.index, WAIT_TIME.toSeconds(), watcher.consistency);
+                    "?raw&index=%d&wait=%ds%s".formatted(watcher.index, WAIT_TIME.toSeconds(), watcher.consistency);
             var response = client.get(KEY + queryString, REQUEST_TIMEOUT);
             long index = response.index().orElse(-1);
             if (response.status() == 200 && index >= 0) {
                 if (index < watcher.index) {
-                    violations.add(
-                            "%s: index decreased from %d to %d"
-                                    .formatted(watcher, watcher.index, index));
+                    violations.add("%s: index decreased from %d to %d".formatted(watcher, watcher.index, index));
                 }
                 watcher.index = index;
                 watcher.lastSeenValue = Long.parseLong(response.text());

@@ -7,8 +7,8 @@ import java.util.List;
 import registry.common.client.RegistryClient;
 
 /**
- * A set of workers that send requests in a loop while faults are injected. After the workers have
- * stopped, {@link #violations} reports whether the responses were correct.
+ * A set of workers that send requests in a loop while faults are injected. After the workers have stopped,
+ * {@link #violations} reports whether the responses were correct.
  */
 abstract class Workload implements AutoCloseable {
     private final List<Runnable> workers = new ArrayList<>();
@@ -20,8 +20,7 @@ abstract class Workload implements AutoCloseable {
     /**
      * Creates a workload with no workers.
      *
-     * @param stopTimeout how long {@link #stop} waits for a worker's current request before it
-     *     interrupts the worker
+     * @param stopTimeout how long {@link #stop} waits for a worker's current request before it interrupts the worker
      */
     Workload(Duration stopTimeout) {
         this.stopTimeout = stopTimeout;
@@ -45,9 +44,7 @@ abstract class Workload implements AutoCloseable {
         });
     }
 
-    /**
-     * Starts all workers. They run on virtual threads so that their socket I/O can be interrupted.
-     */
+    /** Starts all workers. They run on virtual threads so that their socket I/O can be interrupted. */
     final void start() {
         running = true;
         workers.forEach(worker -> threads.add(Thread.ofVirtual().name("caller").start(worker)));
@@ -70,8 +67,8 @@ abstract class Workload implements AutoCloseable {
     }
 
     /**
-     * Stops all workers and waits for them. A worker is interrupted only if it does not finish
-     * within the stop timeout, for example because it is in a blocking query.
+     * Stops all workers and waits for them. A worker is interrupted only if it does not finish within the stop timeout,
+     * for example because it is in a blocking query.
      */
     final void stop() throws InterruptedException {
         running = false;
@@ -85,8 +82,7 @@ abstract class Workload implements AutoCloseable {
     }
 
     /**
-     * Returns a description of each violation. Call this after the workload has stopped and the
-     * cluster has recovered.
+     * Returns a description of each violation. Call this after the workload has stopped and the cluster has recovered.
      */
     abstract List<String> violations() throws Exception;
 

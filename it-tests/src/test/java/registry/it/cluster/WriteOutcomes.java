@@ -17,19 +17,15 @@ import java.util.concurrent.locks.LockSupport;
 import registry.common.client.RegistryClient;
 
 /**
- * A workload that verifies the reported outcome of writes. The key of an acknowledged transaction
- * must be present in the cluster under test, and a rejected write must never be applied.
+ * A workload that verifies the reported outcome of writes. The key of an acknowledged transaction must be present in
+ * the cluster under test, and a rejected write must never be applied.
  *
- * <p>The workload sends uniquely named transactions and session creations through every agent.
- * These writes succeed only while a precondition, called the gate, is met. The workload opens and
- * closes the gate continuously. A delayed duplicate of a rejected write could therefore succeed
- * later, and the workload would detect it.
+ * <p>The workload sends uniquely named transactions and session creations through every agent. These writes succeed
+ * only while a precondition, called the gate, is met. The workload opens and closes the gate continuously. A delayed
+ * duplicate of a rejected write could therefore succeed later, and the workload would detect it.
  */
 final class WriteOutcomes extends Workload {
-    /**
-     * The request timeout. It is long enough for the agent to finish its internal retries and
-     * report the outcome.
-     */
+    /** The request timeout. It is long enough for the agent to finish its internal retries and report the outcome. */
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
     private static final Duration WRITE_INTERVAL = Duration.ofMillis(400);
@@ -55,10 +51,7 @@ final class WriteOutcomes extends Workload {
         REJECTED,
         UNKNOWN;
 
-        /**
-         * Classifies a write as applied, rejected or unknown, based on the status and body of its
-         * HTTP response.
-         */
+        /** Classifies a write as applied, rejected or unknown, based on the status and body of its HTTP response. */
         static Outcome of(int status, String body) {
             if (status == 200 || body.contains("the write was applied, but")) {
                 return APPLIED;
@@ -87,8 +80,7 @@ final class WriteOutcomes extends Workload {
 
     private void sendTransaction(RegistryClient client) throws InterruptedException {
         String key = KEY_PREFIX + sequence.incrementAndGet();
-        String transaction =
-                """
+        String transaction = """
                 [{"KV": {"Verb": "check-not-exists", "Key": "gate-closed"}},
                  {"KV": {"Verb": "set", "Key": "%s"}}]
                 """;
@@ -99,15 +91,13 @@ final class WriteOutcomes extends Workload {
 
     private void createSession(RegistryClient client) throws InterruptedException {
         String name = "session-" + sequence.incrementAndGet();
-        String session =
-                """
+        String session = """
                 {"Name": "%s", "Node": "gate", "NodeChecks": ["open"], "LockDelay": "1ms"}
                 """;
         write(client, name, "/v1/session/create", session.formatted(name));
     }
 
-    private Outcome write(RegistryClient client, String name, String path, String body)
-            throws InterruptedException {
+    private Outcome write(RegistryClient client, String name, String path, String body) throws InterruptedException {
         LockSupport.parkNanos(WRITE_INTERVAL.toNanos());
         try {
             var response = client.put(path, body.getBytes(UTF_8), TIMEOUT);
@@ -122,9 +112,9 @@ final class WriteOutcomes extends Workload {
     }
 
     /**
-     * Opens the gate so that writes succeed, and then closes it so that they are rejected. Closing
-     * the gate fails the health check of the created sessions, which invalidates them. This method
-     * therefore records which sessions exist before it closes the gate.
+     * Opens the gate so that writes succeed, and then closes it so that they are rejected. Closing the gate fails the
+     * health check of the created sessions, which invalidates them. This method therefore records which sessions exist
+     * before it closes the gate.
      */
     private void cycleGate(RegistryClient client) throws InterruptedException {
         try {
@@ -138,8 +128,7 @@ final class WriteOutcomes extends Workload {
 
     private static void setGate(RegistryClient client, String verb, String status)
             throws IOException, InterruptedException {
-        String transaction =
-                """
+        String transaction = """
                 [{"KV": {"Verb": "%s", "Key": "gate-closed"}},
                  {"Node": {"Verb": "set", "Node": {"Node": "gate", "Address": "203.0.113.2"}}},
                  {"Check": {"Verb": "set",
@@ -154,8 +143,7 @@ final class WriteOutcomes extends Workload {
                 .forEach(session -> applied.add(session.get("Name").asText()));
     }
 
-    private static JsonNode read(RegistryClient client, String path)
-            throws IOException, InterruptedException {
+    private static JsonNode read(RegistryClient client, String path) throws IOException, InterruptedException {
         var response = client.get(path, TIMEOUT);
         if (response.status() == 404) {
             return JSON.createArrayNode();
@@ -170,28 +158,22 @@ final class WriteOutcomes extends Workload {
     List<String> violations() throws Exception {
         try (var client = new RegistryClient(reader, token())) {
             recordSessions(client);
-            read(client, "/v1/kv/" + KEY_PREFIX + "?keys&consistent")
-                    .forEach(key -> applied.add(key.asText()));
+            read(client, "/v1/kv/" + KEY_PREFIX + "?keys&consistent").forEach(key -> applied.add(key.asText()));
         }
         return violations(acknowledgedKeys, rejected, applied);
     }
 
-    static List<String> violations(
-            Set<String> acknowledged, Map<String, String> rejected, Set<String> applied) {
+    static List<String> violations(Set<String> acknowledged, Map<String, String> rejected, Set<String> applied) {
         var violations = new ArrayList<String>();
         acknowledged.stream()
                 .filter(name -> !applied.contains(name))
                 .limit(MAX_REPORTED)
-                .forEach(name ->
-                        violations.add(name + " was acknowledged but is not in the cluster"));
+                .forEach(name -> violations.add(name + " was acknowledged but is not in the cluster"));
         rejected.keySet().stream()
                 .filter(applied::contains)
                 .limit(MAX_REPORTED)
-                .forEach(name ->
-                        violations.add(
-                                name
-                                        + " was applied after it was rejected with "
-                                        + rejected.get(name)));
+                .forEach(
+                        name -> violations.add(name + " was applied after it was rejected with " + rejected.get(name)));
         return violations;
     }
 }

@@ -29,10 +29,7 @@ final class WriteOutcomesTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     200 | {}                                            | APPLIED
                     500 | the write was applied, but its response was lost | APPLIED
                     409 | rolled back                                   | REJECTED

@@ -49,16 +49,14 @@ final class WriteTimeoutIT {
     }
 
     /**
-     * Returns whether the leader's thread dump shows a membership change in progress. The log
-     * cannot be used, because a change is logged only when it is complete.
+     * Returns whether the leader's thread dump shows a membership change in progress. The log cannot be used, because a
+     * change is logged only when it is complete.
      */
     private static boolean isChangingMembers(Node leader) throws Exception {
         String jcmd = System.getProperty("java.home") + "/bin/jcmd";
-        Process dump =
-                new ProcessBuilder(jcmd, Long.toString(leader.agent().pid()), "Thread.print")
-                        .redirectErrorStream(true)
-                        .start();
-        return new String(dump.getInputStream().readAllBytes(), UTF_8)
-                .contains("RaftMembers.change");
+        Process dump = new ProcessBuilder(jcmd, Long.toString(leader.agent().pid()), "Thread.print")
+                .redirectErrorStream(true)
+                .start();
+        return new String(dump.getInputStream().readAllBytes(), UTF_8).contains("RaftMembers.change");
     }
 }

@@ -1,7 +1,4 @@
-/**
- * Multi-node integration tests with fault injection, and the workloads that verify correctness
- * during the faults.
- */
+/** Multi-node integration tests with fault injection, and the workloads that verify correctness during the faults. */
 @NullMarked
 package registry.it.cluster;
 

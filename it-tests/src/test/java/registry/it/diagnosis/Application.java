@@ -50,13 +50,12 @@ final class Application {
     }
 
     void register() throws IOException, InterruptedException {
-        if (!node.client().get("/v1/agent/service/" + service, Site.REQUEST_TIMEOUT).isOk()) {
-            put(
-                    "register",
-                    """
+        if (!node.client()
+                .get("/v1/agent/service/" + service, Site.REQUEST_TIMEOUT)
+                .isOk()) {
+            put("register", """
                     {"Name": "%s", "Port": %d, "Check": {"HTTP": "http://%s:%2$d/health", "Interval": "2s", "Timeout": "3s"}}
-                    """
-                            .formatted(service, port, node.address()));
+                    """.formatted(service, port, node.address()));
         }
     }
 
@@ -85,12 +84,7 @@ final class Application {
     }
 
     private void put(String path, String body) throws IOException, InterruptedException {
-        var response =
-                node.client()
-                        .put(
-                                "/v1/agent/service/" + path,
-                                body.getBytes(UTF_8),
-                                Site.REQUEST_TIMEOUT);
+        var response = node.client().put("/v1/agent/service/" + path, body.getBytes(UTF_8), Site.REQUEST_TIMEOUT);
         assertThat(response.isOk()).as(response.text()).isTrue();
     }
 
@@ -114,13 +108,11 @@ final class Application {
             }
             resumed.join();
             int interval = failureInterval;
-            boolean fails =
-                    interval > 0
-                            && !headers.getFirst().contains("/health")
-                            && requests.incrementAndGet() % interval == 0;
-            String response =
-                    "HTTP/1.1 %s\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
-                            .formatted(fails ? "500 Error" : "200 OK");
+            boolean fails = interval > 0
+                    && !headers.getFirst().contains("/health")
+                    && requests.incrementAndGet() % interval == 0;
+            String response = "HTTP/1.1 %s\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
+                    .formatted(fails ? "500 Error" : "200 OK");
             socket.getOutputStream().write(response.getBytes(US_ASCII));
         } catch (IOException | UncheckedIOException reset) {
             // HAProxy ends its connection checks with a reset.

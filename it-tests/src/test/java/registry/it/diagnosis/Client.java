@@ -32,19 +32,16 @@ final class Client implements AutoCloseable {
         this.service = service;
         this.node = node;
         this.port = port;
-        var _ =
-                timer.scheduleWithFixedDelay(
-                        () -> Thread.ofVirtual().start(this::send), 0, 100, TimeUnit.MILLISECONDS);
+        var _ = timer.scheduleWithFixedDelay(() -> Thread.ofVirtual().start(this::send), 0, 100, TimeUnit.MILLISECONDS);
     }
 
     /** Returns the time of the first failure after {@code start}, or null if there is none. */
-    @Nullable Instant firstFailureAfter(Instant start) {
+    @Nullable
+    Instant firstFailureAfter(Instant start) {
         return failures.ceiling(start);
     }
 
-    /**
-     * Returns whether requests are still failing. A few failures during a failover do not count.
-     */
+    /** Returns whether requests are still failing. A few failures during a failover do not count. */
     boolean isFailing() {
         return failures.tailSet(Instant.now().minusSeconds(6)).size() >= 3;
     }
@@ -61,11 +58,8 @@ final class Client implements AutoCloseable {
             socket.connect(new InetSocketAddress(node.address(), port), TIMEOUT_MILLIS);
             socket.setSoTimeout(TIMEOUT_MILLIS);
             socket.getOutputStream()
-                    .write(
-                            "GET / HTTP/1.1\r\nHost: test\r\nConnection: close\r\n\r\n"
-                                    .getBytes(US_ASCII));
-            if (new String(socket.getInputStream().readAllBytes(), US_ASCII)
-                    .startsWith("HTTP/1.1 200")) {
+                    .write("GET / HTTP/1.1\r\nHost: test\r\nConnection: close\r\n\r\n".getBytes(US_ASCII));
+            if (new String(socket.getInputStream().readAllBytes(), US_ASCII).startsWith("HTTP/1.1 200")) {
                 lastSuccess = sentAt;
                 return;
             }

@@ -32,13 +32,13 @@ import registry.it.NodeLogs;
 import registry.it.Soak;
 
 /**
- * Injects faults while clients send requests through HAProxy, and compares the diagnosis with what
- * the clients experience. Each round has these steps:
+ * Injects faults while clients send requests through HAProxy, and compares the diagnosis with what the clients
+ * experience. Each round has these steps:
  *
  * <ol>
  *   <li>Inject a fault, and sometimes a second fault in an application.
- *   <li>For each service whose requests keep failing, the summary must name one of the faults and
- *       give its start time. Without a quorum, it must name the lost quorum.
+ *   <li>For each service whose requests keep failing, the summary must name one of the faults and give its start time.
+ *       Without a quorum, it must name the lost quorum.
  *   <li>The API, {@code status}, {@code why} and the web UI must agree.
  *   <li>Undo the faults. The summary must become healthy, and the history must show the outage.
  * </ol>
@@ -64,8 +64,7 @@ final class DiagnosisIT {
     private boolean isTimed;
 
     /** The faults of a round, which were injected between {@code start} and {@code end}. */
-    private record Round(
-            List<Fault.Cause> causes, Instant start, Instant end, String lastChangeId) {
+    private record Round(List<Fault.Cause> causes, Instant start, Instant end, String lastChangeId) {
         boolean hasLostQuorum() {
             return causes.stream().anyMatch(cause -> cause.kinds().contains("no_leader"));
         }
@@ -77,12 +76,8 @@ final class DiagnosisIT {
         try (var _ = site = new Site(directory, 1)) {
             start();
             checkRoutineWorkIsSilent();
-            var faults =
-                    new ArrayList<>(
-                            List.of(
-                                    Fault.BALANCER_HOST_SHUT_DOWN,
-                                    Fault.APP_HOST_SHUT_DOWN,
-                                    Fault.FEW_REQUESTS_FAIL));
+            var faults = new ArrayList<>(
+                    List.of(Fault.BALANCER_HOST_SHUT_DOWN, Fault.APP_HOST_SHUT_DOWN, Fault.FEW_REQUESTS_FAIL));
             Collections.shuffle(faults, random);
             for (Fault fault : faults) {
                 run(List.of(fault));
@@ -93,8 +88,7 @@ final class DiagnosisIT {
     /** {@code -Dregistry.faults=A,B+C} runs the given rounds instead of random ones. */
     @Test
     @Timeout(value = 1, unit = TimeUnit.DAYS)
-    void diagnosesRandomFaultsInTime(@TempDir Path directory, @TempDir Path profile)
-            throws Exception {
+    void diagnosesRandomFaultsInTime(@TempDir Path directory, @TempDir Path profile) throws Exception {
         Browser.assumeInstalled();
         isTimed = true;
         try (var _ = site = new Site(directory, 3);
@@ -132,10 +126,9 @@ final class DiagnosisIT {
         added.register();
         within(TIMEOUT).until(() -> !summary().path("Problems").isEmpty());
         within(TIMEOUT)
-                .untilAsserted(() ->
-                        assertThat(dueNotifications())
-                                .as("a first deployment is only a risk: %s", summary())
-                                .containsExactly("degraded"));
+                .untilAsserted(() -> assertThat(dueNotifications())
+                        .as("a first deployment is only a risk: %s", summary())
+                        .containsExactly("degraded"));
         added.deregister();
         start();
     }
@@ -156,79 +149,62 @@ final class DiagnosisIT {
         }
         Fault fault = remaining.removeLast();
         Fault second = Fault.OF_APPLICATIONS.get(random.nextInt(Fault.OF_APPLICATIONS.size()));
-        return fault.canBeCombined() && random.nextBoolean()
-                ? List.of(fault, second)
-                : List.of(fault);
+        return fault.canBeCombined() && random.nextBoolean() ? List.of(fault, second) : List.of(fault);
     }
 
     private void start() throws Exception {
         site.restore();
-        within(TIMEOUT)
-                .untilAsserted(() -> {
-                    assertThat(site.clients).allMatch(Client::isSucceeding);
-                    // The first report of a new controller can lack the services.
-                    for (Client client : site.clients) {
-                        assertThat(stateOf(client.service).path("Backends")).isNotEmpty();
-                    }
-                    assertThat(summary().path("State").asText())
-                            .as("%s", summary())
-                            .isEqualTo("healthy");
-                });
+        within(TIMEOUT).untilAsserted(() -> {
+            assertThat(site.clients).allMatch(Client::isSucceeding);
+            // The first report of a new controller can lack the services.
+            for (Client client : site.clients) {
+                assertThat(stateOf(client.service).path("Backends")).isNotEmpty();
+            }
+            assertThat(summary().path("State").asText()).as("%s", summary()).isEqualTo("healthy");
+        });
     }
 
     private void run(List<Fault> faults) throws Exception {
         try {
-            String lastChangeId =
-                    get("/v1/health/history?states&elections&limit=1").at("/0/ID").asText();
+            String lastChangeId = get("/v1/health/history?states&elections&limit=1")
+                    .at("/0/ID")
+                    .asText();
             Instant start = Instant.now();
             List<Fault.Cause> causes = new ArrayList<>();
             for (Fault fault : faults) {
                 causes.add(fault.inject(site, random));
             }
             var round = new Round(causes, start, Instant.now(), lastChangeId);
-            List<String> failing =
-                    isTimed ? checkDiagnosisAtDeadline(round) : awaitDiagnosis(round);
+            List<String> failing = isTimed ? checkDiagnosisAtDeadline(round) : awaitDiagnosis(round);
             within(TIMEOUT).untilAsserted(this::assertViewsAgree);
             if (!isTimed) {
                 within(TIMEOUT).until(() -> !dueNotifications().isEmpty());
                 // A state is recorded only if it lasts, and this round did not wait for a deadline.
                 within(TIMEOUT)
-                        .untilAsserted(() ->
-                                failing.forEach(service ->
-                                        assertThat(statesDuring(round, service)).isNotEmpty()));
+                        .untilAsserted(() -> failing.forEach(service ->
+                                assertThat(statesDuring(round, service)).isNotEmpty()));
             }
             site.restore();
             Duration recovery = awaitRecovery();
             for (Client client : site.clients) {
                 within(TIMEOUT).untilAsserted(() -> assertHistory(round, client.service, failing));
             }
-            System.out.printf(
-                    "%s: failing=%s recovery=%ds%n", faults, failing, recovery.toSeconds());
+            System.out.printf("%s: failing=%s recovery=%ds%n", faults, failing, recovery.toSeconds());
         } catch (AssertionError | RuntimeException e) {
             throw new AssertionError(
-                    "seed %d, faults %s: %s%n%s"
-                            .formatted(seed, faults, e.getMessage(), site.controllerLog()),
-                    e);
+                    "seed %d, faults %s: %s%n%s".formatted(seed, faults, e.getMessage(), site.controllerLog()), e);
         }
     }
 
     /** Returns the services whose requests are failing at the deadline. */
     private List<String> checkDiagnosisAtDeadline(Round round) {
         within(TIMEOUT)
-                .until(() ->
-                        site.clients.stream()
-                                .allMatch(client -> {
-                                    Instant firstFailure =
-                                            client.isFailing()
-                                                    ? client.firstFailureAfter(round.start())
-                                                    : null;
-                                    Instant start =
-                                            firstFailure != null
-                                                            && firstFailure.isAfter(round.end())
-                                                    ? firstFailure
-                                                    : round.end();
-                                    return Instant.now().isAfter(start.plus(DIAGNOSIS_DEADLINE));
-                                }));
+                .until(() -> site.clients.stream().allMatch(client -> {
+                    Instant firstFailure = client.isFailing() ? client.firstFailureAfter(round.start()) : null;
+                    Instant start =
+                            firstFailure != null && firstFailure.isAfter(round.end()) ? firstFailure : round.end();
+                    return Instant.now().isAfter(start.plus(DIAGNOSIS_DEADLINE));
+                }));
         List<String> failing = failingServices();
         JsonNode summary = summary();
         failing.forEach(service -> assertExplains(summary, round, service));
@@ -237,14 +213,13 @@ final class DiagnosisIT {
 
     private List<String> awaitDiagnosis(Round round) {
         var failing = new ArrayList<String>();
-        within(TIMEOUT)
-                .untilAsserted(() -> {
-                    failing.clear();
-                    failing.addAll(failingServices());
-                    assertThat(failing).as("services with failing requests").contains("db");
-                    JsonNode summary = summary();
-                    failing.forEach(service -> assertExplains(summary, round, service));
-                });
+        within(TIMEOUT).untilAsserted(() -> {
+            failing.clear();
+            failing.addAll(failingServices());
+            assertThat(failing).as("services with failing requests").contains("db");
+            JsonNode summary = summary();
+            failing.forEach(service -> assertExplains(summary, round, service));
+        });
         return failing;
     }
 
@@ -259,14 +234,12 @@ final class DiagnosisIT {
         assertThat(summary.path("State").asText())
                 .as("state while %s fails: %s", service, summary)
                 .isNotEqualTo("healthy");
-        Predicate<JsonNode> isCause =
-                round.hasLostQuorum()
-                        ? problem -> problem.path("Kind").asText().equals("no_leader")
-                        : problem ->
-                                round.causes().stream().anyMatch(cause -> cause.isNamedBy(problem))
-                                        && problem.path("Services")
-                                                .valueStream()
-                                                .anyMatch(each -> each.asText().equals(service));
+        Predicate<JsonNode> isCause = round.hasLostQuorum()
+                ? problem -> problem.path("Kind").asText().equals("no_leader")
+                : problem -> round.causes().stream().anyMatch(cause -> cause.isNamedBy(problem))
+                        && problem.path("Services")
+                                .valueStream()
+                                .anyMatch(each -> each.asText().equals(service));
         List<JsonNode> explanations =
                 summary.path("Problems").valueStream().filter(isCause).toList();
         assertThat(explanations)
@@ -275,24 +248,18 @@ final class DiagnosisIT {
         Duration tolerance = isTimed ? START_TIME_TOLERANCE : TIMEOUT;
         assertThat(explanations)
                 .as("start time, given %s", round)
-                .anySatisfy(problem ->
-                        assertThat(
-                                        Instant.parse(
-                                                problem.path("Since")
-                                                        .asText(Instant.EPOCH.toString())))
-                                .isBetween(
-                                        round.start().minus(tolerance),
-                                        round.end().plus(tolerance)));
+                .anySatisfy(problem -> assertThat(
+                                Instant.parse(problem.path("Since").asText(Instant.EPOCH.toString())))
+                        .isBetween(round.start().minus(tolerance), round.end().plus(tolerance)));
     }
 
     private void assertViewsAgree() {
         Node observer = site.observer();
         JsonNode summary = summary();
-        List<String> titles =
-                summary.path("Problems")
-                        .valueStream()
-                        .map(problem -> problem.path("Title").asText())
-                        .toList();
+        List<String> titles = summary.path("Problems")
+                .valueStream()
+                .map(problem -> problem.path("Title").asText())
+                .toList();
         Launcher.Result status = observer.cli("status");
         assertThat(status.out()).contains(summary.path("Message").asText());
         titles.forEach(title -> assertThat(status.out()).contains(title));
@@ -332,24 +299,20 @@ final class DiagnosisIT {
     /** Returns how long it took until only flapping or repeated elections were reported. */
     private Duration awaitRecovery() {
         Instant start = Instant.now();
-        within(isTimed ? RECOVERY_DEADLINE : TIMEOUT)
-                .untilAsserted(() -> {
-                    assertThat(site.clients)
-                            .as("clients that succeed")
-                            .allMatch(Client::isSucceeding);
-                    JsonNode summary = summary();
-                    assertThat(summary.path("Problems")).allMatch(DiagnosisIT::isAftereffect);
-                    assertThat(summary.at("/Totals/LoadBalancers").asInt())
-                            .as("%s", summary)
-                            .isOne();
-                });
+        within(isTimed ? RECOVERY_DEADLINE : TIMEOUT).untilAsserted(() -> {
+            assertThat(site.clients).as("clients that succeed").allMatch(Client::isSucceeding);
+            JsonNode summary = summary();
+            assertThat(summary.path("Problems")).allMatch(DiagnosisIT::isAftereffect);
+            assertThat(summary.at("/Totals/LoadBalancers").asInt())
+                    .as("%s", summary)
+                    .isOne();
+        });
         Duration recovery = Duration.between(start, Instant.now());
-        within(FLAPPING_DEADLINE)
-                .untilAsserted(() -> {
-                    assertThat(summary().path("Problems")).isEmpty();
-                    // Failures of this round must not count for the next one.
-                    assertThat(failingServices()).isEmpty();
-                });
+        within(FLAPPING_DEADLINE).untilAsserted(() -> {
+            assertThat(summary().path("Problems")).isEmpty();
+            // Failures of this round must not count for the next one.
+            assertThat(failingServices()).isEmpty();
+        });
         return recovery;
     }
 
@@ -372,8 +335,8 @@ final class DiagnosisIT {
         } else if (failing.contains(service)) {
             assertThat(states)
                     .as("states of %s during %s", service, round)
-                    .anyMatch(change ->
-                            Set.of("down", "degraded").contains(change.path("To").asText()));
+                    .anyMatch(change -> Set.of("down", "degraded")
+                            .contains(change.path("To").asText()));
         }
     }
 

@@ -33,8 +33,7 @@ enum Fault {
     QUORUM_LOST;
 
     /** The faults that can be combined with any fault that leaves the node c1 running. */
-    static final List<Fault> OF_APPLICATIONS =
-            List.of(APPLICATION_KILLED, ALL_REQUESTS_FAIL, ONE_INSTANCE_FAILS);
+    static final List<Fault> OF_APPLICATIONS = List.of(APPLICATION_KILLED, ALL_REQUESTS_FAIL, ONE_INSTANCE_FAILS);
 
     /**
      * The true cause of an outage, in the terms of the health summary.
@@ -130,7 +129,9 @@ enum Fault {
 
     private Node host(Site site, Random random) {
         if (name().startsWith("SERVER")) {
-            return site.cluster.servers().get(random.nextInt(site.cluster.servers().size()));
+            return site.cluster
+                    .servers()
+                    .get(random.nextInt(site.cluster.servers().size()));
         }
         return name().startsWith("APP_HOST") ? site.appHost : site.balancerHost;
     }

@@ -18,9 +18,9 @@ import registry.it.Launcher;
 import registry.it.Node;
 
 /**
- * A cluster with two services, a load balancer and clients. The node c1 runs {@code db} and one
- * instance of {@code web}, and the last server runs the other instance. The node c2 runs HAProxy
- * and {@code registry-haproxy} as separate processes, as the packages do.
+ * A cluster with two services, a load balancer and clients. The node c1 runs {@code db} and one instance of
+ * {@code web}, and the last server runs the other instance. The node c2 runs HAProxy and {@code registry-haproxy} as
+ * separate processes, as the packages do.
  */
 final class Site implements AutoCloseable {
     static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
@@ -42,28 +42,25 @@ final class Site implements AutoCloseable {
     /** Creates the site. {@link #restore} starts it. */
     Site(Path directory, int servers) throws IOException {
         this.directory = directory;
-        cluster =
-                Cluster.of(servers).clients(2).with("ui_config", Map.of("enabled", true)).prepare();
+        cluster = Cluster.of(servers)
+                .clients(2)
+                .with("ui_config", Map.of("enabled", true))
+                .prepare();
         appHost = cluster.node("c1");
         balancerHost = cluster.node("c2");
         db = new Application("db", appHost, 9001);
-        web =
-                List.of(
-                        new Application("web", appHost, 9002),
-                        new Application("web", cluster.servers().getLast(), 9002));
-        Files.writeString(
-                directory.resolve("lb.yaml"),
-                """
+        web = List.of(
+                new Application("web", appHost, 9002),
+                new Application("web", cluster.servers().getLast(), 9002));
+        Files.writeString(directory.resolve("lb.yaml"), """
                 agents: ["http://%s:8500"]
                 data_dir: data
                 haproxy: {config: haproxy.cfg, socket: admin.sock, master_socket: master.sock}
                 services:
                   db: {bind: "%2$s:8001"}
                   web: {bind: "%2$s:8002"}
-                """
-                        .formatted(
-                                cluster.hasNetwork() ? "127.0.0.1" : balancerHost.address(),
-                                balancerHost.address()));
+                """.formatted(
+                        cluster.hasNetwork() ? "127.0.0.1" : balancerHost.address(), balancerHost.address()));
     }
 
     /** Undoes all faults, and starts every process that is not running. */
@@ -72,36 +69,27 @@ final class Site implements AutoCloseable {
             cluster.heal();
             isolated.clear();
         }
-        cluster.restart(cluster.nodes().stream().filter(node -> !node.agent().isAlive()).toList());
+        cluster.restart(
+                cluster.nodes().stream().filter(node -> !node.agent().isAlive()).toList());
         for (Application application : applications()) {
             application.restore();
         }
         if (controller == null) {
-            controller =
-                    spawn(
-                            "registry-haproxy",
-                            Launcher.registryHaproxy().toString(),
-                            "run",
-                            "-config",
-                            "lb.yaml");
+            controller = spawn("registry-haproxy", Launcher.registryHaproxy().toString(), "run", "-config", "lb.yaml");
         }
         if (haproxy == null) {
             await().until(() -> Files.exists(directory.resolve("haproxy.cfg")));
-            haproxy =
-                    spawn(
-                            "haproxy",
-                            "haproxy",
-                            "-W",
-                            "-S",
-                            directory.resolve("master.sock").toString(),
-                            "-f",
-                            directory.resolve("haproxy.cfg").toString());
+            haproxy = spawn(
+                    "haproxy",
+                    "haproxy",
+                    "-W",
+                    "-S",
+                    directory.resolve("master.sock").toString(),
+                    "-f",
+                    directory.resolve("haproxy.cfg").toString());
         }
         if (clients.isEmpty()) {
-            clients.addAll(
-                    List.of(
-                            new Client("db", balancerHost, 8001),
-                            new Client("web", balancerHost, 8002)));
+            clients.addAll(List.of(new Client("db", balancerHost, 8001), new Client("web", balancerHost, 8002)));
         }
     }
 
@@ -175,19 +163,19 @@ final class Site implements AutoCloseable {
         } else {
             process.destroy();
         }
-        assertThat(process.waitFor(PROCESS_TIMEOUT)).as("%s has exited", process).isTrue();
+        assertThat(process.waitFor(PROCESS_TIMEOUT))
+                .as("%s has exited", process)
+                .isTrue();
     }
 
     private Process spawn(String name, String... args) throws IOException {
         var command = new ArrayList<>(balancerHost.commandPrefix());
         command.addAll(List.of(args));
-        var builder =
-                new ProcessBuilder(command)
-                        .directory(directory.toFile())
-                        .redirectErrorStream(true)
-                        .redirectOutput(
-                                ProcessBuilder.Redirect.appendTo(
-                                        directory.resolve(name + ".log").toFile()));
+        var builder = new ProcessBuilder(command)
+                .directory(directory.toFile())
+                .redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.appendTo(
+                        directory.resolve(name + ".log").toFile()));
         Launcher.removeConsulVariables(builder);
         Process process = builder.start();
         CleanupReaper.killOnExit(process);

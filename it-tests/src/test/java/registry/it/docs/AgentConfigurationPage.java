@@ -20,11 +20,9 @@ import java.util.stream.Collectors;
 
 /** Generates the reference page for the agent's configuration keys from {@code settings.txt}. */
 final class AgentConfigurationPage {
-    private static final String SOURCE =
-            "registry-agent/src/main/resources/registry/agent/config/settings.txt";
+    private static final String SOURCE = "registry-agent/src/main/resources/registry/agent/config/settings.txt";
 
-    private static final String INTRODUCTION =
-            """
+    private static final String INTRODUCTION = """
             This page lists every key of the agent's configuration files, and the `registry agent` flag that sets it, if there is one.
             For the file formats and the order in which files and flags are merged, see [Configuration files](configuration-files.md).
 
@@ -34,50 +32,44 @@ final class AgentConfigurationPage {
             """;
 
     /** The keys that most clusters set. They come first on the page and within their blocks. */
-    private static final List<String> COMMON_KEYS =
-            List.of(
-                    "server",
-                    "bootstrap_expect",
-                    "retry_join",
-                    "encrypt",
-                    "data_dir",
-                    "datacenter",
-                    "node_name",
-                    "bind_addr",
-                    "advertise_addr",
-                    "client_addr",
-                    "leave_on_terminate",
-                    "log_level",
-                    "services",
-                    "checks",
-                    "watches",
-                    "ui_config.enabled",
-                    "acl.enabled",
-                    "acl.default_policy",
-                    "telemetry.prometheus_retention_time");
+    private static final List<String> COMMON_KEYS = List.of(
+            "server",
+            "bootstrap_expect",
+            "retry_join",
+            "encrypt",
+            "data_dir",
+            "datacenter",
+            "node_name",
+            "bind_addr",
+            "advertise_addr",
+            "client_addr",
+            "leave_on_terminate",
+            "log_level",
+            "services",
+            "checks",
+            "watches",
+            "ui_config.enabled",
+            "acl.enabled",
+            "acl.default_policy",
+            "telemetry.prometheus_retention_time");
 
     private static final String ALIAS_PREFIX = "Alias of ";
 
-    /**
-     * A quoted literal, or a word that may be a configuration key because it contains an underscore
-     * or a dot.
-     */
-    private static final Pattern LITERAL_OR_KEY =
-            Pattern.compile("\"([^\"]*)\"|\\b[a-z]+(?:[._][a-z0-9]+)+\\b");
+    /** A quoted literal, or a word that may be a configuration key because it contains an underscore or a dot. */
+    private static final Pattern LITERAL_OR_KEY = Pattern.compile("\"([^\"]*)\"|\\b[a-z]+(?:[._][a-z0-9]+)+\\b");
 
-    private static final Map<String, String> TYPE_NAMES =
-            Map.ofEntries(
-                    Map.entry("text", "string"),
-                    Map.entry("bool", "boolean"),
-                    Map.entry("int", "integer"),
-                    Map.entry("service-port", "port"),
-                    Map.entry("texts", "list of strings"),
-                    Map.entry("text-map", "map of strings"),
-                    Map.entry("texts-map", "map of string lists"));
+    private static final Map<String, String> TYPE_NAMES = Map.ofEntries(
+            Map.entry("text", "string"),
+            Map.entry("bool", "boolean"),
+            Map.entry("int", "integer"),
+            Map.entry("service-port", "port"),
+            Map.entry("texts", "list of strings"),
+            Map.entry("text-map", "map of strings"),
+            Map.entry("texts-map", "map of string lists"));
 
     /**
-     * One configuration key, parsed from a line of {@code settings.txt}. The comment at the top of
-     * that file describes the columns.
+     * One configuration key, parsed from a line of {@code settings.txt}. The comment at the top of that file describes
+     * the columns.
      */
     private record Setting(
             String section,
@@ -124,16 +116,15 @@ final class AgentConfigurationPage {
             } else if (!line.isBlank() && !line.startsWith("#")) {
                 List<String> columns =
                         Arrays.stream(line.split("\\|", 7)).map(String::strip).toList();
-                settings.add(
-                        new Setting(
-                                section,
-                                List.of(columns.get(0).split(" ", -1)),
-                                columns.get(1),
-                                columns.get(2),
-                                columns.get(3),
-                                columns.get(4),
-                                columns.get(5),
-                                columns.get(6)));
+                settings.add(new Setting(
+                        section,
+                        List.of(columns.get(0).split(" ", -1)),
+                        columns.get(1),
+                        columns.get(2),
+                        columns.get(3),
+                        columns.get(4),
+                        columns.get(5),
+                        columns.get(6)));
             }
         }
         settings.sort(Comparator.comparingInt(Setting::rank).thenComparing(Setting::key));
@@ -144,15 +135,13 @@ final class AgentConfigurationPage {
         var page = new Markdown("Agent configuration", SOURCE).paragraph(INTRODUCTION);
         page.heading(2, "Common keys").table(commonKeys(), "Key", "Purpose");
         settings.stream()
-                .filter(setting ->
-                        !setting.isAlias() && !setting.isIgnored() && !setting.isRejected())
+                .filter(setting -> !setting.isAlias() && !setting.isIgnored() && !setting.isRejected())
                 .collect(Collectors.groupingBy(Setting::block, TreeMap::new, Collectors.toList()))
                 .forEach((block, members) -> {
                     page.heading(2, block.isEmpty() ? "Top-level keys" : code(block) + " block");
-                    members.forEach(setting ->
-                            page.heading(3, code(setting.key()))
-                                    .paragraph(properties(setting))
-                                    .paragraph(format(setting.description())));
+                    members.forEach(setting -> page.heading(3, code(setting.key()))
+                            .paragraph(properties(setting))
+                            .paragraph(format(setting.description())));
                 });
         page.heading(2, "Legacy aliases")
                 .paragraph("These older Consul keys still work. Use the current key in new files.")
@@ -162,19 +151,13 @@ final class AgentConfigurationPage {
                         "These Consul keys enable features that registry does not support."
                                 + " If you set one of them to a non-default value, the agent fails to start."
                                 + " If the key belongs to a service or check, the agent starts without that definition and logs a warning.")
-                .table(
-                        reasons(settings.stream().filter(Setting::isRejected).toList()),
-                        "Key",
-                        "Reason");
+                .table(reasons(settings.stream().filter(Setting::isRejected).toList()), "Key", "Reason");
         page.heading(2, "Ignored keys")
                 .paragraph(
                         "These Consul keys have no effect. The agent accepts them so that existing files keep working."
                                 + " The agent logs a warning if one of these keys has a non-default value."
                                 + " To check your files, run `registry validate -from-consul DIRECTORY`.")
-                .table(
-                        reasons(settings.stream().filter(Setting::isIgnored).toList()),
-                        "Key",
-                        "Reason");
+                .table(reasons(settings.stream().filter(Setting::isIgnored).toList()), "Key", "Reason");
         return page.toString();
     }
 
@@ -182,24 +165,20 @@ final class AgentConfigurationPage {
         assertThat(keys).containsAll(COMMON_KEYS);
         return settings.stream()
                 .limit(COMMON_KEYS.size())
-                .map(setting ->
-                        List.of(
-                                link(setting.key()),
-                                format(setting.description().replaceFirst("\\. .*", "."))))
+                .map(setting -> List.of(
+                        link(setting.key()), format(setting.description().replaceFirst("\\. .*", "."))))
                 .toList();
     }
 
     private List<List<String>> aliases() {
         return settings.stream()
                 .filter(Setting::isAlias)
-                .map(setting ->
-                        List.of(
-                                anchoredKey(setting),
-                                setting.flag().isEmpty() ? "" : code("-" + setting.flag()),
-                                format(
-                                        setting.description()
-                                                .substring(ALIAS_PREFIX.length())
-                                                .replaceFirst("^(\\S+)\\.$", "$1"))))
+                .map(setting -> List.of(
+                        anchoredKey(setting),
+                        setting.flag().isEmpty() ? "" : code("-" + setting.flag()),
+                        format(setting.description()
+                                .substring(ALIAS_PREFIX.length())
+                                .replaceFirst("^(\\S+)\\.$", "$1"))))
                 .toList();
     }
 
@@ -247,25 +226,23 @@ final class AgentConfigurationPage {
             case "object" -> block + " block";
             case "list" -> "list of " + block + " blocks";
             default ->
-                    words[1].endsWith("..")
-                            ? name + ", at least " + words[1].replace("..", "")
-                            : name + ", " + words[1].replace("..", " to ");
+                words[1].endsWith("..")
+                        ? name + ", at least " + words[1].replace("..", "")
+                        : name + ", " + words[1].replace("..", " to ");
         };
     }
 
     /** Formats quoted literals as code and links the names of other keys. */
     private String format(String description) {
-        return LITERAL_OR_KEY
-                .matcher(description)
-                .replaceAll(match -> {
-                    String word = match.group();
-                    String formatted = word;
-                    if (match.group(1) != null) {
-                        formatted = code(match.group(1));
-                    } else if (keys.contains(word)) {
-                        formatted = link(word);
-                    }
-                    return Matcher.quoteReplacement(formatted);
-                });
+        return LITERAL_OR_KEY.matcher(description).replaceAll(match -> {
+            String word = match.group();
+            String formatted = word;
+            if (match.group(1) != null) {
+                formatted = code(match.group(1));
+            } else if (keys.contains(word)) {
+                formatted = link(word);
+            }
+            return Matcher.quoteReplacement(formatted);
+        });
     }
 }

@@ -54,8 +54,7 @@ final class BackupGuideIT {
             write(server, "saved");
             GuideSite.put(server, "/v1/kv/known", "old");
             try (var save = operator.follow(BACKUP_GUIDE, SAVE)) {
-                assertThat(save.run(server, "snapshot save"))
-                        .containsPattern("Cluster +" + clusterId);
+                assertThat(save.run(server, "snapshot save")).containsPattern("Cluster +" + clusterId);
             }
             write(server, "nightly");
             try (var nightly = operator.follow(BACKUP_GUIDE, NIGHTLY)) {
@@ -78,7 +77,8 @@ final class BackupGuideIT {
             try (var decode = operator.follow(BACKUP_GUIDE, DECODE)) {
                 assertThat(decode.run(server, "snapshot decode")).startsWith("{");
             }
-            Path nightly = snapshots(home.resolve("var/backups/registry"), clusterId).getFirst();
+            Path nightly =
+                    snapshots(home.resolve("var/backups/registry"), clusterId).getFirst();
             assertThat(server.client().upload("/v1/snapshot", nightly).isOk()).isTrue();
             assertBatches(server, "saved", "nightly");
             Path undo = home.resolve("before-restore.snap");
@@ -138,9 +138,8 @@ final class BackupGuideIT {
             try (var tellApart = operator.follow(BACKUP_GUIDE, TELL_APART)) {
                 // A file can be pruned while ls runs.
                 eventually()
-                        .untilAsserted(() ->
-                                assertThat(tellApart.run(rebuilt, "ls -l"))
-                                        .contains("cluster_id = " + newId, oldId + ".snap"));
+                        .untilAsserted(() -> assertThat(tellApart.run(rebuilt, "ls -l"))
+                                .contains("cluster_id = " + newId, oldId + ".snap"));
                 operator.fillIn("OLD_CLUSTER_ID", oldId);
                 tellApart.run(rebuilt, "rm ");
             }
@@ -150,8 +149,7 @@ final class BackupGuideIT {
     }
 
     /** Applies the guide's configuration, with a short interval and a directory as the bucket. */
-    private static void schedule(GuideOperator operator, Path bucket, Node... servers)
-            throws Exception {
+    private static void schedule(GuideOperator operator, Path bucket, Node... servers) throws Exception {
         operator.fillIn("\"1h\"", "\"1s\"");
         operator.fillIn("= 30", "= " + RETAIN);
         operator.fillIn("aws s3 cp", "cp");
@@ -175,7 +173,9 @@ final class BackupGuideIT {
 
     private static List<Path> snapshots(Path directory, String clusterId) throws IOException {
         try (var files = Files.list(directory)) {
-            return files.filter(file -> file.toString().contains(clusterId)).sorted().toList();
+            return files.filter(file -> file.toString().contains(clusterId))
+                    .sorted()
+                    .toList();
         }
     }
 }

@@ -19,32 +19,27 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Checks the links, examples and type names in the Markdown files, and the references to these files. */
 final class DocumentationTest {
-    /**
-     * A pattern for a type name at the start of inline code, such as {@code `State`} or {@code
-     * `State.table`}.
-     */
+    /** A pattern for a type name at the start of inline code, such as {@code `State`} or {@code `State.table`}. */
     private static final Pattern TYPE_NAMED = Pattern.compile("`([A-Z][a-z]+[A-Za-z0-9]*)[`.]");
 
     /** Names that match {@link #TYPE_NAMED} but are not Java types of this project. */
-    private static final Set<String> OTHER_NAMES =
-            Set.of(
-                    "Behavior",
-                    "Comparator",
-                    "KnownLeader",
-                    "LastContact",
-                    "LockIndex",
-                    "LockSupport",
-                    "Map",
-                    "ModifyIndex",
-                    "OnlyPassing",
-                    "ParallelGC",
-                    "Semaphore",
-                    "Since",
-                    "Tier4InvocationThreshold");
+    private static final Set<String> OTHER_NAMES = Set.of(
+            "Behavior",
+            "Comparator",
+            "KnownLeader",
+            "LastContact",
+            "LockIndex",
+            "LockSupport",
+            "Map",
+            "ModifyIndex",
+            "OnlyPassing",
+            "ParallelGC",
+            "Semaphore",
+            "Since",
+            "Tier4InvocationThreshold");
 
     private static final Pattern QUALIFIED_TYPE = Pattern.compile("`((?:[a-z]+\\.)+[A-Z]\\w*)");
-    private static final Pattern TYPE_DECLARATION =
-            Pattern.compile("\\b(?:class|record|enum|interface) ([A-Z]\\w*)");
+    private static final Pattern TYPE_DECLARATION = Pattern.compile("\\b(?:class|record|enum|interface) ([A-Z]\\w*)");
     private static final Pattern EXPLICIT_ANCHOR = Pattern.compile("<a id=\"([^\"]+)\"");
     private static final Pattern JAVA_BLOCK = Pattern.compile("(?ms)^```java\n(.*?)^```$");
     private static final String CODE_BLOCK = "(?ms)^ *```.*?^ *```$";
@@ -53,8 +48,8 @@ final class DocumentationTest {
             Pattern.compile("\\]\\((?!\\w+:|[./]+releases/latest)([^)#\\s]*)(?:#([^)\\s]*))?\\)");
 
     /** A page outside Markdown: {@code guides/tls.md#anchor}, or {@code "Heading" in docs/guides/tls.md}. */
-    private static final Pattern CITATION = Pattern.compile(
-            "(?:\"(?<heading>[A-Z][^\"\\\\\\n]*)\\\\?\" in (?:\\{@code )?)?"
+    private static final Pattern CITATION =
+            Pattern.compile("(?:\"(?<heading>[A-Z][^\"\\\\\\n]*)\\\\?\" in (?:\\{@code )?)?"
                     + "(?:docs/|(?=(?:getting-started|concepts|guides|reference|internals)/))"
                     + "(?<page>[a-z0-9/-]+\\.md)(?:#(?<anchor>[\\w-]+))?");
 
@@ -62,27 +57,25 @@ final class DocumentationTest {
     private static final String STRING_CONCATENATION = "\" \\+ \"";
 
     /**
-     * The pages whose commands are run by a dedicated test: {@code TutorialsIT}, {@code
-     * MigrationGuideIT} or {@code dev/test/packages-test.sh}.
+     * The pages whose commands are run by a dedicated test: {@code TutorialsIT}, {@code MigrationGuideIT} or
+     * {@code dev/test/packages-test.sh}.
      */
-    private static final List<String> PAGES_WITH_OWN_TEST =
-            List.of(
-                    "getting-started/quick-start.md",
-                    "getting-started/local-cluster.md",
-                    "getting-started/install.md",
-                    "getting-started/cluster.md",
-                    "guides/upgrade.md",
-                    "guides/migrate-from-consul.md",
-                    "guides/migrated-hosts.md",
-                    "guides/roll-back-to-consul.md");
+    private static final List<String> PAGES_WITH_OWN_TEST = List.of(
+            "getting-started/quick-start.md",
+            "getting-started/local-cluster.md",
+            "getting-started/install.md",
+            "getting-started/cluster.md",
+            "guides/upgrade.md",
+            "guides/migrate-from-consul.md",
+            "guides/migrated-hosts.md",
+            "guides/roll-back-to-consul.md");
 
     @ParameterizedTest
     @CsvSource({
         "testing.md, src/test/java/registry/it/cluster/ExampleIT.java, 1",
         "test-failure-handling.md, ../test-kit/src/test/java/example, 9"
     })
-    void javaExamplesMatchTheTestsThatRunThem(String page, Path sources, int count)
-            throws Exception {
+    void javaExamplesMatchTheTestsThatRunThem(String page, Path sources, int count) throws Exception {
         var code = new StringBuilder();
         try (var files = Files.walk(sources)) {
             for (Path file : files.filter(Files::isRegularFile).toList()) {
@@ -92,11 +85,10 @@ final class DocumentationTest {
                         .replaceAll("(?m)^(import .*\\.Tag;|@Tag.*)|\\s", ""));
             }
         }
-        assertThat(
-                        JAVA_BLOCK
-                                .matcher(Files.readString(Path.of("../docs/guides", page)))
-                                .results()
-                                .limit(count))
+        assertThat(JAVA_BLOCK
+                        .matcher(Files.readString(Path.of("../docs/guides", page)))
+                        .results()
+                        .limit(count))
                 .extracting(block -> block.group(1))
                 .hasSize(count)
                 .allMatch(block -> code.indexOf(block.replaceAll("\\s", "")) >= 0);
@@ -107,10 +99,9 @@ final class DocumentationTest {
         List<String> dead = new ArrayList<>();
         for (Path page : pages()) {
             for (Matcher link = LINK.matcher(withoutCode(page)); link.find(); ) {
-                Path target =
-                        link.group(1).isEmpty()
-                                ? page
-                                : page.resolveSibling(link.group(1)).normalize();
+                Path target = link.group(1).isEmpty()
+                        ? page
+                        : page.resolveSibling(link.group(1)).normalize();
                 String heading = link.group(2);
                 if (!Files.exists(target)
                         || (heading != null && !anchors(target).contains(heading))) {
@@ -122,9 +113,9 @@ final class DocumentationTest {
     }
 
     /**
-     * Verifies that every shell block is marked {@code sh run} or {@code sh example}.
-     * DocumentedCommandsIT runs the blocks that are marked {@code sh run}. The pages in {@code
-     * PAGES_WITH_OWN_TEST} are exempt, because other tests run their commands.
+     * Verifies that every shell block is marked {@code sh run} or {@code sh example}. DocumentedCommandsIT runs the
+     * blocks that are marked {@code sh run}. The pages in {@code PAGES_WITH_OWN_TEST} are exempt, because other tests
+     * run their commands.
      */
     @Test
     void eachShellBlockIsMarkedAsRunOrExample() throws Exception {
@@ -133,8 +124,7 @@ final class DocumentationTest {
             if (PAGES_WITH_OWN_TEST.stream().noneMatch(page::endsWith)) {
                 Files.readString(page)
                         .lines()
-                        .filter(line ->
-                                line.strip().matches("```(sh|bash|console)( (?!run$|example$).*)?"))
+                        .filter(line -> line.strip().matches("```(sh|bash|console)( (?!run$|example$).*)?"))
                         .forEach(line -> unmarked.add(page + ": " + line));
             }
         }
@@ -210,10 +200,7 @@ final class DocumentationTest {
     void internalsNameOnlyTypesThatExist() throws Exception {
         Set<String> known = new HashSet<>(OTHER_NAMES);
         for (Path source : javaSources()) {
-            TYPE_DECLARATION
-                    .matcher(Files.readString(source))
-                    .results()
-                    .forEach(type -> known.add(type.group(1)));
+            TYPE_DECLARATION.matcher(Files.readString(source)).results().forEach(type -> known.add(type.group(1)));
         }
         List<String> unknown = new ArrayList<>();
         for (Path page : pages()) {
@@ -233,12 +220,11 @@ final class DocumentationTest {
     @Test
     void codeMapNamesOnlyClassesThatExistInTheirPackage() throws Exception {
         List<Path> sources = javaSources();
-        List<String> files =
-                QUALIFIED_TYPE
-                        .matcher(Files.readString(Path.of("../docs/internals/where.md")))
-                        .results()
-                        .map(type -> "registry/" + type.group(1).replace('.', '/') + ".java")
-                        .toList();
+        List<String> files = QUALIFIED_TYPE
+                .matcher(Files.readString(Path.of("../docs/internals/where.md")))
+                .results()
+                .map(type -> "registry/" + type.group(1).replace('.', '/') + ".java")
+                .toList();
         assertThat(files).hasSizeGreaterThan(50);
         assertThat(files)
                 .filteredOn(file -> sources.stream().noneMatch(source -> source.endsWith(file)))
@@ -246,7 +232,9 @@ final class DocumentationTest {
     }
 
     private static List<Path> javaSources() throws IOException {
-        return files("src").stream().filter(file -> file.toString().endsWith(".java")).toList();
+        return files("src").stream()
+                .filter(file -> file.toString().endsWith(".java"))
+                .toList();
     }
 
     /** Returns the files below the directory {@code inEachModule} of each module, and below the other paths. */
@@ -258,7 +246,8 @@ final class DocumentationTest {
         List<Path> found = new ArrayList<>();
         for (Path root : roots.stream().filter(Files::exists).toList()) {
             try (var files = Files.walk(root)) {
-                files.filter(file -> Files.isRegularFile(file) && !file.toString().contains("node_modules"))
+                files.filter(file ->
+                                Files.isRegularFile(file) && !file.toString().contains("node_modules"))
                         .forEach(found::add);
             }
         }

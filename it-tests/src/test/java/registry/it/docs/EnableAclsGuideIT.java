@@ -172,7 +172,8 @@ final class EnableAclsGuideIT {
         eventually()
                 .pollInterval(CLI_POLL_INTERVAL)
                 .pollInSameThread()
-                .untilAsserted(() -> assertThat(operator.trySh(node, commands).out()).containsPattern(pattern));
+                .untilAsserted(
+                        () -> assertThat(operator.trySh(node, commands).out()).containsPattern(pattern));
     }
 
     private boolean isPassing(Node server) throws Exception {

@@ -25,25 +25,22 @@ import registry.it.Launcher;
 import registry.it.Node;
 
 /**
- * An operator who runs the shell blocks of the guides on the nodes of a test cluster. The blocks
- * run unchanged, except that the test replaces:
+ * An operator who runs the shell blocks of the guides on the nodes of a test cluster. The blocks run unchanged, except
+ * that the test replaces:
  *
  * <ul>
- *   <li>absolute paths with paths in the node's directory, and the example addresses with the
- *       node's;
+ *   <li>absolute paths with paths in the node's directory, and the example addresses with the node's;
  *   <li>the user {@code registry} with the current user;
  *   <li>{@code systemctl} and {@code journalctl} with equivalents for the node's processes.
  * </ul>
  */
 final class GuideOperator {
-    private static final Pattern BLOCK =
-            Pattern.compile("(?ms)^( *)```(?:sh|hcl)[^\n]*\n(.*?)^ *```$");
+    private static final Pattern BLOCK = Pattern.compile("(?ms)^( *)```(?:sh|hcl)[^\n]*\n(.*?)^ *```$");
     private static final Duration EXIT_TIMEOUT = Duration.ofMinutes(2);
     private static final Duration PROCESS_SCAN_INTERVAL = Duration.ofMillis(100);
 
     /** Passes its arguments to {@link #systemctl}, and exits with the result. */
-    private static final String SYSTEMCTL =
-            """
+    private static final String SYSTEMCTL = """
             #!/bin/sh
             echo "$*" >>"$SYSTEMCTL_REQUESTS"
             read -r status <&9
@@ -76,7 +73,8 @@ final class GuideOperator {
 
         /** Returns the only block that contains {@code fragment}. */
         String block(String fragment) {
-            List<String> matches = blocks.stream().filter(each -> each.contains(fragment)).toList();
+            List<String> matches =
+                    blocks.stream().filter(each -> each.contains(fragment)).toList();
             assertThat(matches).as("blocks that contain \"%s\"", fragment).hasSize(1);
             used.add(matches.getFirst());
             return matches.getFirst();
@@ -112,8 +110,9 @@ final class GuideOperator {
     Procedure follow(String guide, List<String> headings) throws IOException {
         Map<String, List<String>> sections = blocksByHeading(guide);
         assertThat(sections.keySet()).containsAll(headings);
-        return new Procedure(
-                headings.stream().flatMap(heading -> sections.getOrDefault(heading, List.of()).stream()).toList());
+        return new Procedure(headings.stream()
+                .flatMap(heading -> sections.getOrDefault(heading, List.of()).stream())
+                .toList());
     }
 
     Procedure followWholePage(String guide) throws IOException {
@@ -124,11 +123,10 @@ final class GuideOperator {
     static Map<String, List<String>> blocksByHeading(String guide) throws IOException {
         Map<String, List<String>> sections = new LinkedHashMap<>();
         for (String section : read(guide).split("\n##+ ")) {
-            List<String> blocks =
-                    BLOCK.matcher(section)
-                            .results()
-                            .map(block -> block.group(2).replaceAll("(?m)^" + block.group(1), ""))
-                            .toList();
+            List<String> blocks = BLOCK.matcher(section)
+                    .results()
+                    .map(block -> block.group(2).replaceAll("(?m)^" + block.group(1), ""))
+                    .toList();
             if (!blocks.isEmpty()) {
                 sections.put(section.lines().findFirst().orElseThrow(), blocks);
             }
@@ -158,7 +156,9 @@ final class GuideOperator {
     /** Runs commands on a node and returns their output. Fails if any command fails. */
     String sh(Node node, String script) throws Exception {
         Launcher.Result result = trySh(node, script);
-        assertThat(result.exit()).as("on %s:%n%s%n%s", node, script, result.out()).isZero();
+        assertThat(result.exit())
+                .as("on %s:%n%s%n%s", node, script, result.out())
+                .isZero();
         return result.out();
     }
 
@@ -171,8 +171,7 @@ final class GuideOperator {
     private int systemctl(Node node, String arguments) {
         int lastSpace = arguments.lastIndexOf(' ');
         String unit = arguments.substring(lastSpace + 1);
-        boolean isActive =
-                node.agent().isAlive() && unit.equals(startedUnits.getOrDefault(node, "registry"));
+        boolean isActive = node.agent().isAlive() && unit.equals(startedUnits.getOrDefault(node, "registry"));
         if (arguments.equals("restart web")) {
             restartWeb.accept(node);
             return 0;
@@ -212,22 +211,15 @@ final class GuideOperator {
     private static void reload(Node node) {
         int seen = node.agent().log().length();
         node.agent().signal("HUP");
-        await().untilAsserted(() ->
-                assertThat(node.agent().log().substring(seen))
-                        .as("log of %s after SIGHUP", node)
-                        .contains("reloaded configuration"));
+        await().untilAsserted(() -> assertThat(node.agent().log().substring(seen))
+                .as("log of %s after SIGHUP", node)
+                .contains("reloaded configuration"));
     }
 
     /** Applies the placeholders and the replacements that the class comment lists. */
     String localize(Node node, String text) throws IOException {
         Map<String, String> replacements = new HashMap<>();
-        for (String path :
-                List.of(
-                        "/usr/local/bin",
-                        "/root",
-                        "/var/backups",
-                        "/etc/cron.daily",
-                        "/etc/consul.d")) {
+        for (String path : List.of("/usr/local/bin", "/root", "/var/backups", "/etc/cron.daily", "/etc/consul.d")) {
             Path local = node.agent().directory().resolve(path.substring(1));
             replacements.put(path, Files.createDirectories(local).toString());
         }
@@ -240,11 +232,10 @@ final class GuideOperator {
         replacements.put("-o registry -g registry", "-o $(id -u)");
         replacements.put("journalctl -u registry", "cat agent.log");
         replacements.putAll(placeholders);
-        String anyKey =
-                replacements.keySet().stream()
-                        .sorted((one, other) -> other.length() - one.length())
-                        .map(Pattern::quote)
-                        .collect(Collectors.joining("|"));
+        String anyKey = replacements.keySet().stream()
+                .sorted((one, other) -> other.length() - one.length())
+                .map(Pattern::quote)
+                .collect(Collectors.joining("|"));
         return Pattern.compile(anyKey)
                 .matcher(text)
                 .replaceAll(match -> Matcher.quoteReplacement(replacements.get(match.group())));
@@ -259,20 +250,17 @@ final class GuideOperator {
         Path systemctl = Files.writeString(directory.resolve("usr/local/bin/systemctl"), SYSTEMCTL);
         Files.setPosixFilePermissions(systemctl, PosixFilePermissions.fromString("rwx------"));
         // The option -e ignores a failure before "&&", so the last status is checked too.
-        String wrapped =
-                """
+        String wrapped = """
                 umask 022
                 exec 9<&0 </dev/null
                 %s
                 (($? == 0))
                 printf %%s "$CONSUL_HTTP_TOKEN" >%s
-                """
-                        .formatted(script, tokenFile);
-        var builder =
-                new ProcessBuilder("bash", "-ec", wrapped)
-                        .directory(directory.toFile())
-                        .redirectErrorStream(true)
-                        .redirectOutput(output.toFile());
+                """.formatted(script, tokenFile);
+        var builder = new ProcessBuilder("bash", "-ec", wrapped)
+                .directory(directory.toFile())
+                .redirectErrorStream(true)
+                .redirectOutput(output.toFile());
         Launcher.removeConsulVariables(builder);
         builder.environment().put("CONSUL_HTTP_ADDR", node.agent().http());
         builder.environment().put("CONSUL_HTTP_TOKEN", token);
@@ -298,7 +286,6 @@ final class GuideOperator {
         if (shell.exitValue() == 0) {
             token = Files.readString(tokenFile);
         }
-        return new Launcher.Result(
-                shell.exitValue(), new String(Files.readAllBytes(output), UTF_8), "");
+        return new Launcher.Result(shell.exitValue(), new String(Files.readAllBytes(output), UTF_8), "");
     }
 }

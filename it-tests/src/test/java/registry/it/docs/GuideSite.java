@@ -19,8 +19,8 @@ import registry.it.Cluster;
 import registry.it.Node;
 
 /**
- * A cluster with the security settings of {@code registry setup -acl}, on which a test follows the
- * guides. Tests write named batches of keys, and check which batches survive.
+ * A cluster with the security settings of {@code registry setup -acl}, on which a test follows the guides. Tests write
+ * named batches of keys, and check which batches survive.
  */
 final class GuideSite implements AutoCloseable {
     static final String BACKUP_GUIDE = "backup-restore.md";
@@ -38,13 +38,12 @@ final class GuideSite implements AutoCloseable {
 
     /** Prepares the nodes without starting them. */
     GuideSite(Cluster.Builder size) {
-        cluster =
-                size.onLoopback()
-                        .with("encrypt", GOSSIP_KEY)
-                        .with("leave_on_terminate", false)
-                        .with("acl", Map.of("enabled", true, "default_policy", "deny"))
-                        .token(TOKEN)
-                        .prepare();
+        cluster = size.onLoopback()
+                .with("encrypt", GOSSIP_KEY)
+                .with("leave_on_terminate", false)
+                .with("acl", Map.of("enabled", true, "default_policy", "deny"))
+                .token(TOKEN)
+                .prepare();
         secrets = new SecretWatch(cluster.nodes(), TOKEN, SECRET_VALUE);
         operator = new GuideOperator(secrets::inspect);
         operator.useToken(TOKEN);
@@ -56,9 +55,10 @@ final class GuideSite implements AutoCloseable {
         byte[] request = Json.write(Map.of("BootstrapSecret", TOKEN));
         try (var anonymous = new RegistryClient(nodes[0].client().agent(), null)) {
             eventually()
-                    .until(() ->
-                            anonymous.put("/v1/acl/bootstrap", request, REQUEST_TIMEOUT).isOk()
-                                    || get(nodes[0], "/v1/acl/token/self").isOk());
+                    .until(() -> anonymous
+                                    .put("/v1/acl/bootstrap", request, REQUEST_TIMEOUT)
+                                    .isOk()
+                            || get(nodes[0], "/v1/acl/token/self").isOk());
         }
         Stream.of(nodes).forEach(node -> node.agent().awaitReady());
         awaitVoters(nodes[0], Stream.of(nodes).filter(Node::isServer).count());
@@ -73,17 +73,15 @@ final class GuideSite implements AutoCloseable {
     /** Creates a token without permissions, and returns ACL settings with it as the only token. */
     static Map<String, Object> aclWithDefaultToken(Node server) {
         var created =
-                eventually()
-                        .until(
-                                () -> server.send("PUT", "/v1/acl/token", "{}"),
-                                RegistryClient.Response::isOk);
+                eventually().until(() -> server.send("PUT", "/v1/acl/token", "{}"), RegistryClient.Response::isOk);
         Map<String, String> tokens =
                 Map.of("default", Json.tree(created.body()).path("SecretID").asText());
         return Map.of("enabled", true, "default_policy", "deny", "tokens", tokens);
     }
 
     static void join(Node node, Node... servers) {
-        node.agent().reconfigure("retry_join", Stream.of(servers).map(Node::address).toList());
+        node.agent()
+                .reconfigure("retry_join", Stream.of(servers).map(Node::address).toList());
     }
 
     static void write(Node node, String batch) {
@@ -95,7 +93,9 @@ final class GuideSite implements AutoCloseable {
     /** Repeats an idempotent request until it succeeds. */
     static void put(Node node, String path, String body) {
         eventually()
-                .until(() -> node.client().put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT).isOk());
+                .until(() -> node.client()
+                        .put(path, body.getBytes(UTF_8), REQUEST_TIMEOUT)
+                        .isOk());
     }
 
     private static Stream<String> keys(String batch) {
@@ -104,11 +104,10 @@ final class GuideSite implements AutoCloseable {
 
     /** Waits for a consistent read, and asserts that it returns exactly these batches. */
     static void assertBatches(Node node, String... batches) {
-        RegistryClient.Response response =
-                eventually()
-                        .until(
-                                () -> get(node, "/v1/kv/batch/?recurse&consistent"),
-                                each -> each.isOk() || each.status() == 404);
+        RegistryClient.Response response = eventually()
+                .until(
+                        () -> get(node, "/v1/kv/batch/?recurse&consistent"),
+                        each -> each.isOk() || each.status() == 404);
         List<JsonNode> entries =
                 response.isOk() ? Json.tree(response.body()).valueStream().toList() : List.of();
         String value = Base64.getEncoder().encodeToString(SECRET_VALUE.getBytes(UTF_8));
@@ -136,33 +135,31 @@ final class GuideSite implements AutoCloseable {
         // The command exits with 0 only if the cluster is healthy.
         finish.run(server, "registry status");
         try (var anonymous = new RegistryClient(server.client().agent(), null)) {
-            assertThat(anonymous.put("/v1/acl/bootstrap", new byte[0], REQUEST_TIMEOUT).status())
+            assertThat(anonymous
+                            .put("/v1/acl/bootstrap", new byte[0], REQUEST_TIMEOUT)
+                            .status())
                     .isEqualTo(403);
         }
     }
 
     /** Waits until every live agent has replaced the node of the same name from a snapshot. */
     private static void awaitMembersInCatalog(Node server) {
-        eventually()
-                .untilAsserted(() -> {
-                    String nodes = get(server, "/v1/catalog/nodes").text();
-                    assertThat(
-                                    Json.tree(get(server, "/v1/agent/members").body())
-                                            .valueStream()
-                                            .filter(member -> member.path("Status").asInt() == 1))
-                            .isNotEmpty()
-                            .allMatch(member ->
-                                    nodes.contains(member.at("/Tags/id").asText("no ID")));
-                });
+        eventually().untilAsserted(() -> {
+            String nodes = get(server, "/v1/catalog/nodes").text();
+            assertThat(Json.tree(get(server, "/v1/agent/members").body())
+                            .valueStream()
+                            .filter(member -> member.path("Status").asInt() == 1))
+                    .isNotEmpty()
+                    .allMatch(member -> nodes.contains(member.at("/Tags/id").asText("no ID")));
+        });
     }
 
     static void awaitVoters(Node server, long count) {
-        eventually()
-                .untilAsserted(() -> {
-                    RegistryClient.Response peers = get(server, "/v1/status/peers");
-                    assertThat(peers.isOk()).isTrue();
-                    assertThat(Json.tree(peers.body())).hasSize((int) count);
-                });
+        eventually().untilAsserted(() -> {
+            RegistryClient.Response peers = get(server, "/v1/status/peers");
+            assertThat(peers.isOk()).isTrue();
+            assertThat(Json.tree(peers.body())).hasSize((int) count);
+        });
     }
 
     static void awaitLeader(Node server) {
@@ -176,11 +173,12 @@ final class GuideSite implements AutoCloseable {
     }
 
     static String raftStat(Node server, String name) throws Exception {
-        return Json.tree(get(server, "/v1/agent/self").body()).at("/Stats/raft/" + name).asText();
+        return Json.tree(get(server, "/v1/agent/self").body())
+                .at("/Stats/raft/" + name)
+                .asText();
     }
 
-    static RegistryClient.Response get(Node node, String path)
-            throws IOException, InterruptedException {
+    static RegistryClient.Response get(Node node, String path) throws IOException, InterruptedException {
         return node.client().get(path, REQUEST_TIMEOUT);
     }
 

@@ -16,12 +16,13 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.it.Launcher;
 
 /**
- * Runs commands of the guides as root in a directory where the agent's user, here {@code daemon},
- * can create symbolic links. The directory itself is behind a link that the operator has created.
+ * Runs commands of the guides as root in a directory where the agent's user, here {@code daemon}, can create symbolic
+ * links. The directory itself is behind a link that the operator has created.
  */
 @Tag("verify")
 class GuideSymlinksTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @BeforeEach
     void createDirectories() {
@@ -37,8 +38,7 @@ class GuideSymlinksTest {
         "outage-recovery.md, Recover from lost quorum, raft/peers.json",
         "acl-tokens.md, Reset the ACL bootstrap, acl-bootstrap-reset"
     })
-    void writesFileForAgentButNotThroughItsLink(String guide, String heading, String file)
-            throws IOException {
+    void writesFileForAgentButNotThroughItsLink(String guide, String heading, String file) throws IOException {
         String block = block(guide, heading, file);
         sh("umask 022\n" + block);
         assertThat(asAgent("cat agent/" + file)).isNotEmpty();

@@ -12,16 +12,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/**
- * Generates the reference page for the configuration keys of {@code registry-haproxy} from its JSON
- * Schema.
- */
+/** Generates the reference page for the configuration keys of {@code registry-haproxy} from its JSON Schema. */
 final class HaproxyConfigurationPage {
-    private static final String SOURCE =
-            "registry-haproxy/src/main/resources/registry-haproxy.schema.json";
+    private static final String SOURCE = "registry-haproxy/src/main/resources/registry-haproxy.schema.json";
 
-    private static final String INTRODUCTION =
-            """
+    private static final String INTRODUCTION = """
             This page lists every key of `/etc/registry-haproxy.yaml`. For a first configuration, see [Set up HAProxy](../guides/haproxy-setup.md).
 
             The file is YAML, or JSON if its name ends in `.json`. Relative paths are resolved against the directory of the file.
@@ -40,9 +35,7 @@ final class HaproxyConfigurationPage {
 
     String render() {
         page.paragraph(INTRODUCTION);
-        root.get("properties")
-                .properties()
-                .forEach(key -> describe(key.getKey(), key.getValue(), false));
+        root.get("properties").properties().forEach(key -> describe(key.getKey(), key.getValue(), false));
         return page.toString();
     }
 
@@ -52,11 +45,7 @@ final class HaproxyConfigurationPage {
         JsonNode defaultValue = schema.path("default");
         if (defaultValue.isValueNode() || !defaultValue.isEmpty()) {
             properties.add(
-                    "**Default:** "
-                            + code(
-                                    defaultValue.isTextual()
-                                            ? defaultValue.asText()
-                                            : defaultValue.toString()));
+                    "**Default:** " + code(defaultValue.isTextual() ? defaultValue.asText() : defaultValue.toString()));
         }
         if (required) {
             properties.add("*Required*");
@@ -72,10 +61,9 @@ final class HaproxyConfigurationPage {
             // Skip a key whose schema is the boolean false. Such a schema forbids a key that would
             // otherwise be inherited through $ref.
             if (key.getValue().isObject()) {
-                boolean required =
-                        schema.path("required")
-                                .valueStream()
-                                .anyMatch(name -> name.asText().equals(key.getKey()));
+                boolean required = schema.path("required")
+                        .valueStream()
+                        .anyMatch(name -> name.asText().equals(key.getKey()));
                 describe(path + "." + key.getKey(), key.getValue(), required);
             }
         }
@@ -96,10 +84,7 @@ final class HaproxyConfigurationPage {
     private String type(JsonNode declaration) {
         JsonNode schema = resolve(declaration);
         if (schema.has("oneOf")) {
-            return schema.get("oneOf")
-                    .valueStream()
-                    .map(this::type)
-                    .collect(Collectors.joining(" or "));
+            return schema.get("oneOf").valueStream().map(this::type).collect(Collectors.joining(" or "));
         }
         if (schema.has("enum")) {
             return schema.get("enum")
@@ -123,14 +108,15 @@ final class HaproxyConfigurationPage {
     }
 
     /**
-     * Returns the schema merged with the definition that its {@code $ref} points to, or the schema
-     * itself if it has no {@code $ref}. The schema's own keywords take precedence.
+     * Returns the schema merged with the definition that its {@code $ref} points to, or the schema itself if it has no
+     * {@code $ref}. The schema's own keywords take precedence.
      */
     private JsonNode resolve(JsonNode schema) {
         if (!schema.has("$ref")) {
             return schema;
         }
-        ObjectNode merged = root.requiredAt(schema.get("$ref").asText().substring(1)).deepCopy();
+        ObjectNode merged =
+                root.requiredAt(schema.get("$ref").asText().substring(1)).deepCopy();
         merged.setAll((ObjectNode) schema);
         return merged;
     }

@@ -13,27 +13,15 @@ import java.util.stream.Collectors;
 import registry.it.docs.OpenApi.Operation;
 
 /**
- * Generates the HTTP API reference from the OpenAPI document. The reference consists of an index
- * page, one page for each OpenAPI tag, and a page that lists the schemas.
+ * Generates the HTTP API reference from the OpenAPI document. The reference consists of an index page, one page for
+ * each OpenAPI tag, and a page that lists the schemas.
  */
 record HttpApiPages(OpenApi api) {
     /** Parameters that many endpoints accept. They are described once, on the index page. */
     private static final List<String> COMMON_PARAMETERS =
-            List.of(
-                    "dc",
-                    "index",
-                    "wait",
-                    "stale",
-                    "max_stale",
-                    "consistent",
-                    "leader",
-                    "cached",
-                    "pretty");
+            List.of("dc", "index", "wait", "stale", "max_stale", "consistent", "leader", "cached", "pretty");
 
-    /**
-     * Returns the Markdown text of each page, keyed by the page's path relative to {@code
-     * docs/reference}.
-     */
+    /** Returns the Markdown text of each page, keyed by the page's path relative to {@code docs/reference}. */
     Map<String, String> render() {
         var pages = new LinkedHashMap<String, String>();
         Markdown index = indexIntroduction();
@@ -45,24 +33,15 @@ record HttpApiPages(OpenApi api) {
             // Operations with the same summary share one section, which lists all of their methods.
             api.operations().stream()
                     .filter(operation -> operation.tag().equals(tag.get("name").asText()))
-                    .collect(
-                            Collectors.groupingBy(
-                                    Operation::summary, LinkedHashMap::new, Collectors.toList()))
+                    .collect(Collectors.groupingBy(Operation::summary, LinkedHashMap::new, Collectors.toList()))
                     .forEach((summary, operations) -> {
                         String methods =
-                                operations.stream()
-                                        .map(Operation::method)
-                                        .collect(Collectors.joining(", "));
+                                operations.stream().map(Operation::method).collect(Collectors.joining(", "));
                         String endpoint = methods + " " + operations.getFirst().path();
-                        rows.add(
-                                List.of(
-                                        code(endpoint),
-                                        "[%s](%s#%s)".formatted(summary, file, anchor(summary))));
+                        rows.add(List.of(code(endpoint), "[%s](%s#%s)".formatted(summary, file, anchor(summary))));
                         describe(page, endpoint, operations.getFirst());
                     });
-            index.heading(2, title)
-                    .paragraph(description(tag))
-                    .table(rows, "Endpoint", "Description");
+            index.heading(2, title).paragraph(description(tag)).table(rows, "Endpoint", "Description");
             pages.put(file, page.toString());
         }
         pages.put("http-api.md", index.toString());
@@ -82,8 +61,7 @@ record HttpApiPages(OpenApi api) {
                 .heading(2, "Common parameters")
                 .table(
                         COMMON_PARAMETERS.stream()
-                                .map(name ->
-                                        parameterRow(components.requiredAt("/parameters/" + name)))
+                                .map(name -> parameterRow(components.requiredAt("/parameters/" + name)))
                                 .toList(),
                         "Parameter",
                         "In",
@@ -93,10 +71,7 @@ record HttpApiPages(OpenApi api) {
                         components
                                 .get("headers")
                                 .propertyStream()
-                                .map(header ->
-                                        List.of(
-                                                code(header.getKey()),
-                                                description(header.getValue())))
+                                .map(header -> List.of(code(header.getKey()), description(header.getValue())))
                                 .toList(),
                         "Header",
                         "Description");
@@ -111,8 +86,7 @@ record HttpApiPages(OpenApi api) {
         var common = new ArrayList<String>();
         for (JsonNode parameter : operation.parameters()) {
             String name = parameter.get("name").asText();
-            if (COMMON_PARAMETERS.contains(name)
-                    && parameter.equals(api.root().at("/components/parameters/" + name))) {
+            if (COMMON_PARAMETERS.contains(name) && parameter.equals(api.root().at("/components/parameters/" + name))) {
                 common.add(code(name));
             } else {
                 rows.add(parameterRow(parameter));
@@ -120,10 +94,7 @@ record HttpApiPages(OpenApi api) {
         }
         page.table(rows, "Parameter", "In", "Description");
         if (!common.isEmpty()) {
-            page.paragraph(
-                    "[Common parameters](../http-api.md#common-parameters): "
-                            + String.join(", ", common)
-                            + ".");
+            page.paragraph("[Common parameters](../http-api.md#common-parameters): " + String.join(", ", common) + ".");
         }
 
         JsonNode request = api.resolve(operation.definition().path("requestBody"));
@@ -137,8 +108,7 @@ record HttpApiPages(OpenApi api) {
                         .propertyStream()
                         .map(status -> {
                             JsonNode response = api.resolve(status.getValue());
-                            return List.of(
-                                    status.getKey(), description(response), bodyType(response));
+                            return List.of(status.getKey(), description(response), bodyType(response));
                         })
                         .toList(),
                 "Status",
@@ -159,20 +129,17 @@ record HttpApiPages(OpenApi api) {
     private static String bodyType(JsonNode message) {
         return message.path("content")
                 .propertyStream()
-                .map(content ->
-                        switch (content.getKey()) {
-                            case "application/json" -> type(content.getValue().path("schema"));
-                            case "text/plain" -> "plain text";
-                            default -> "binary data";
-                        })
+                .map(content -> switch (content.getKey()) {
+                    case "application/json" -> type(content.getValue().path("schema"));
+                    case "text/plain" -> "plain text";
+                    default -> "binary data";
+                })
                 .collect(Collectors.joining(" or "));
     }
 
     private String schemas() {
-        var page =
-                new Markdown("Schemas", OpenApi.SOURCE)
-                        .paragraph(
-                                "The JSON bodies of [HTTP API](../http-api.md) requests and responses.");
+        var page = new Markdown("Schemas", OpenApi.SOURCE)
+                .paragraph("The JSON bodies of [HTTP API](../http-api.md) requests and responses.");
         api.root()
                 .at("/components/schemas")
                 .propertyStream()
@@ -194,22 +161,19 @@ record HttpApiPages(OpenApi api) {
     }
 
     /**
-     * Adds a table row for each field of a schema, including the fields of nested objects. If a
-     * field refers to a named schema through {@code $ref}, its row links to that schema instead of
-     * listing the nested fields.
+     * Adds a table row for each field of a schema, including the fields of nested objects. If a field refers to a named
+     * schema through {@code $ref}, its row links to that schema instead of listing the nested fields.
      */
     private static void addFields(List<List<String>> rows, String path, JsonNode schema) {
         for (Map.Entry<String, JsonNode> field : schema.path("properties").properties()) {
             String name = (path.isEmpty() ? "" : path + ".") + field.getKey();
-            boolean required =
-                    schema.path("required")
-                            .valueStream()
-                            .anyMatch(each -> each.asText().equals(field.getKey()));
-            rows.add(
-                    List.of(
-                            code(name),
-                            type(field.getValue()) + (required ? ", required" : ""),
-                            description(field.getValue())));
+            boolean required = schema.path("required")
+                    .valueStream()
+                    .anyMatch(each -> each.asText().equals(field.getKey()));
+            rows.add(List.of(
+                    code(name),
+                    type(field.getValue()) + (required ? ", required" : ""),
+                    description(field.getValue())));
             addFields(rows, name, field.getValue());
         }
         if (schema.has("items")) {
@@ -227,10 +191,7 @@ record HttpApiPages(OpenApi api) {
         }
         JsonNode alternatives = schema.has("oneOf") ? schema.get("oneOf") : schema.path("anyOf");
         if (!alternatives.isEmpty()) {
-            return alternatives
-                    .valueStream()
-                    .map(HttpApiPages::type)
-                    .collect(Collectors.joining(" or "));
+            return alternatives.valueStream().map(HttpApiPages::type).collect(Collectors.joining(" or "));
         }
         if (schema.has("enum")) {
             return schema.get("enum")
@@ -240,9 +201,7 @@ record HttpApiPages(OpenApi api) {
         }
         JsonNode types = schema.path("type");
         if (types.isArray()) {
-            return types.valueStream()
-                    .map(type -> type(type.asText(), schema))
-                    .collect(Collectors.joining(" or "));
+            return types.valueStream().map(type -> type(type.asText(), schema)).collect(Collectors.joining(" or "));
         }
         return type(types.asText("any"), schema);
     }

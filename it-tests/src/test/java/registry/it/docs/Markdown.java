@@ -11,9 +11,7 @@ final class Markdown {
 
     /** Starts a page with a notice that names the file from which the page is generated. */
     Markdown(String title, String source) {
-        paragraph(
-                "<!-- Generated from %s. Do not edit this page; run `make reference`. -->"
-                        .formatted(source));
+        paragraph("<!-- Generated from %s. Do not edit this page; run `make reference`. -->".formatted(source));
         heading(1, title);
     }
 

@@ -14,20 +14,17 @@ import java.util.stream.Collectors;
 
 /** Generates the reference of metrics and alerts from the metric tables and the alerting rules. */
 record MetricsPage(Path repository) {
-    private static final String AGENT_METRICS =
-            "registry-agent/src/main/resources/registry/agent/metrics/metrics.txt";
+    private static final String AGENT_METRICS = "registry-agent/src/main/resources/registry/agent/metrics/metrics.txt";
     private static final String ALERTS = "registry-agent/src/main/dist/etc/prometheus-alerts.yaml";
     private static final String HAPROXY_METRICS =
             "registry-haproxy/src/main/resources/registry/haproxy/status/metrics.txt";
 
-    private static final String INTRODUCTION =
-            """
+    private static final String INTRODUCTION = """
             This page lists all metrics and the alerts that are shipped with registry. To set up Prometheus, Grafana or statsd, see
             [Monitoring and alerts](../guides/monitoring.md).
             """;
 
-    private static final String AGENT_INTRODUCTION =
-            """
+    private static final String AGENT_INTRODUCTION = """
             The agent serves these metrics at `/v1/agent/metrics`. If Consul has an equivalent metric, registry uses Consul's name for it.
 
             The tables show each name as it appears in the JSON and statsd formats, but they omit the prefix `consul.`. You can change this prefix with [`telemetry.metrics_prefix`](agent-configuration.md#telemetrymetrics_prefix).
@@ -45,9 +42,7 @@ record MetricsPage(Path repository) {
             """;
 
     String render() throws IOException {
-        var page =
-                new Markdown("Metrics", "the two metrics.txt files and " + ALERTS)
-                        .paragraph(INTRODUCTION);
+        var page = new Markdown("Metrics", "the two metrics.txt files and " + ALERTS).paragraph(INTRODUCTION);
         page.heading(2, "Agent metrics").paragraph(AGENT_INTRODUCTION);
         addTables(page, AGENT_METRICS);
         page.heading(2, "registry-haproxy metrics")
@@ -62,28 +57,25 @@ record MetricsPage(Path repository) {
     }
 
     /**
-     * Adds a table for each section of a {@code metrics.txt} file. A line of the form {@code
-     * [Heading]} starts a section. Each metric is one line whose first columns are the name, type,
-     * labels and help text, separated by {@code |}.
+     * Adds a table for each section of a {@code metrics.txt} file. A line of the form {@code [Heading]} starts a
+     * section. Each metric is one line whose first columns are the name, type, labels and help text, separated by
+     * {@code |}.
      */
     private void addTables(Markdown page, String file) throws IOException {
         var rows = new ArrayList<List<String>>();
         for (String line : Files.readAllLines(repository.resolve(file))) {
             if (line.startsWith("[")) {
-                page.table(rows, "Metric", "Type", "Description")
-                        .heading(3, line.substring(1, line.length() - 1));
+                page.table(rows, "Metric", "Type", "Description").heading(3, line.substring(1, line.length() - 1));
                 rows.clear();
             } else if (!line.isBlank() && !line.startsWith("#")) {
                 String[] columns = line.split("\\s*\\|\\s*", -1);
-                String labels =
-                        Arrays.stream(columns[2].split(" ", -1))
-                                .map(Markdown::code)
-                                .collect(Collectors.joining(", "));
-                rows.add(
-                        List.of(
-                                code(columns[0]),
-                                columns[1],
-                                columns[3] + (labels.isEmpty() ? "" : " Labels: " + labels + ".")));
+                String labels = Arrays.stream(columns[2].split(" ", -1))
+                        .map(Markdown::code)
+                        .collect(Collectors.joining(", "));
+                rows.add(List.of(
+                        code(columns[0]),
+                        columns[1],
+                        columns[3] + (labels.isEmpty() ? "" : " Labels: " + labels + ".")));
             }
         }
         page.table(rows, "Metric", "Type", "Description");
@@ -98,9 +90,7 @@ record MetricsPage(Path repository) {
                     // Convert the runbook URL to a relative link, so that DocumentationTest
                     // verifies that its target exists.
                     String guide =
-                            rule.requiredAt("/annotations/runbook_url")
-                                    .asText()
-                                    .replaceFirst(".*/docs/", "../");
+                            rule.requiredAt("/annotations/runbook_url").asText().replaceFirst(".*/docs/", "../");
                     return List.of(
                             "[%s](%s)".formatted(rule.get("alert").asText(), guide),
                             rule.requiredAt("/labels/severity").asText(),

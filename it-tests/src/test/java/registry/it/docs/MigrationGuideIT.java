@@ -33,11 +33,10 @@ import registry.testsupport.Prerequisites;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Follows the migration guide with a real Consul: migrates, rolls back and migrates again. Between
- * these steps, it replaces a key, a token and each node's service with a new generation.
+ * Follows the migration guide with a real Consul: migrates, rolls back and migrates again. Between these steps, it
+ * replaces a key, a token and each node's service with a new generation.
  *
- * <p>The nodes have Consul from a download. {@code make packages-test} runs the commands that need
- * packages or systemd.
+ * <p>The nodes have Consul from a download. {@code make packages-test} runs the commands that need packages or systemd.
  */
 @ExtendWith(NodeLogs.class)
 @Execution(ExecutionMode.CONCURRENT)
@@ -64,7 +63,9 @@ final class MigrationGuideIT {
     /** The token of each generation. Only the last one is valid. */
     private final List<JsonNode> tokens = new ArrayList<>();
 
-    @AutoClose private Cluster cluster;
+    @AutoClose
+    private Cluster cluster;
+
     private Node server;
 
     @Test
@@ -138,13 +139,12 @@ final class MigrationGuideIT {
         assertCurrentData();
         assertThat(operator.trySh(server, "registry acl token read -self").out())
                 .contains("ACL not found");
-        assertThat(operator.trySh(server, "registry acl bootstrap").out())
-                .contains("no longer allowed");
+        assertThat(operator.trySh(server, "registry acl bootstrap").out()).contains("no longer allowed");
     }
 
     /**
-     * Each node has a configured watch. The watch on s2 is never suspended, and each direction
-     * pauses until it has removed its backends.
+     * Each node has a configured watch. The watch on s2 is never suspended, and each direction pauses until it has
+     * removed its backends.
      */
     @Test
     @RequiresPrograms("haproxy")
@@ -161,14 +161,10 @@ final class MigrationGuideIT {
                 var onServer = new WatchedHaproxy(server);
                 var onClient = new WatchedHaproxy(client);
                 var unprotected = new WatchedHaproxy(cluster.node("s2"))) {
-            GuideSite.put(
-                    client,
-                    "/v1/agent/service/register",
-                    """
+            GuideSite.put(client, "/v1/agent/service/register", """
                     {"Name": "web", "Port": %d,
                      "Check": {"HTTP": "http://%s", "Interval": "1s", "Timeout": "1m"}}
-                    """
-                            .formatted(web.port(), web.address()));
+                    """.formatted(web.port(), web.address()));
             awaitPassingInstance(client);
             cluster.nodes().forEach(node -> GuideSite.put(node, "/v1/agent/reload", ""));
             onServer.start();
@@ -233,8 +229,7 @@ final class MigrationGuideIT {
         var resume = operator.follow(GUIDE, RESUME);
         eventually()
                 .untilAsserted(() ->
-                        assertThat(resume.run(node, "-passingonly").lines())
-                                .containsExactly(node.name()));
+                        assertThat(resume.run(node, "-passingonly").lines()).containsExactly(node.name()));
     }
 
     private void resumeWatches(Node node, WatchedHaproxy haproxy) throws Exception {
@@ -279,11 +274,10 @@ final class MigrationGuideIT {
         }
         awaitTokenStatus(server, local, 403);
         for (Node node : cluster.nodes()) {
-            eventually()
-                    .untilAsserted(() -> {
-                        assertThat(node.get("/v1/kv/site?raw&dc=dc2").text()).isEqualTo("dc2");
-                        assertThat(node.get("/v1/kv/generation?raw&dc=dc1").text()).isEqualTo("2");
-                    });
+            eventually().untilAsserted(() -> {
+                assertThat(node.get("/v1/kv/site?raw&dc=dc2").text()).isEqualTo("dc2");
+                assertThat(node.get("/v1/kv/generation?raw&dc=dc1").text()).isEqualTo("2");
+            });
         }
         assertThat(operator.sh(secondary, "registry acl replication"))
                 .contains("Replicating from dc1")
@@ -296,26 +290,25 @@ final class MigrationGuideIT {
         server.agent().reconfigure("bootstrap_expect", 1);
         server.agent().reconfigure("retry_join", List.of());
         startConsul(List.of(server));
-        String policy =
-                """
+        String policy = """
                 {"Name": "replication", "Rules": "acl = \\"write\\""}
                 """;
         eventually().until(() -> server.send("PUT", "/v1/acl/policy", policy).isOk());
         JsonNode replication = createToken(server, "{\"Policies\": [{\"Name\": \"replication\"}]}");
-        String acl =
-                """
+        String acl = """
                 enabled = true
                 default_policy = "deny"
                 enable_token_replication = true
                 tokens { agent = "%s" replication = %s }
-                """
-                        .formatted(TOKEN, replication.path("SecretID"));
+                """.formatted(TOKEN, replication.path("SecretID"));
         List<Node> secondaries = cluster.servers().subList(1, 3);
         for (Node node : secondaries) {
             node.agent().reconfigure("datacenter", "dc2");
             node.agent().reconfigure("bootstrap_expect", 2);
             node.agent()
-                    .reconfigure("retry_join", secondaries.stream().map(Node::address).toList());
+                    .reconfigure(
+                            "retry_join",
+                            secondaries.stream().map(Node::address).toList());
             node.agent().reconfigure("retry_join_wan", List.of(server.address()));
             node.agent().reconfigure("acl", HclParser.parse(acl));
         }
@@ -327,7 +320,8 @@ final class MigrationGuideIT {
         String secret = token.path("SecretID").asText();
         eventually()
                 .until(
-                        () -> node.sendAs(secret, "GET", "/v1/acl/token/self?stale", "").status(),
+                        () -> node.sendAs(secret, "GET", "/v1/acl/token/self?stale", "")
+                                .status(),
                         status -> status == expected);
     }
 
@@ -338,23 +332,20 @@ final class MigrationGuideIT {
         Files.write(snapshot, server.agent().get("/v1/snapshot").body());
         assertThat(inspect(snapshot).err()).isEmpty();
 
-        String proxy =
-                """
+        String proxy = """
                 {"Node": "%s", "Address": "127.0.0.9", "Service": {"Kind": "connect-proxy",
                  "Service": "%s", "Port": 1, "Proxy": {"DestinationServiceName": "shop"}}}
                 """;
-        String gateway =
-                """
+        String gateway = """
                 {"Node": "a", "Address": "127.0.0.9",
                  "Service": {"Kind": "mesh-gateway", "Service": "edge", "Port": 2}}
                 """;
-        for (String registration :
-                List.of(
-                        proxy.formatted("a", "shop-proxy"),
-                        proxy.formatted("b", "shop-proxy"),
-                        proxy.formatted("b", "db-proxy"),
-                        proxy.formatted("retired", "old-proxy"),
-                        gateway)) {
+        for (String registration : List.of(
+                proxy.formatted("a", "shop-proxy"),
+                proxy.formatted("b", "shop-proxy"),
+                proxy.formatted("b", "db-proxy"),
+                proxy.formatted("retired", "old-proxy"),
+                gateway)) {
             GuideSite.put(server, "/v1/catalog/register", registration);
         }
         GuideSite.put(server, "/v1/catalog/deregister", "{\"Node\": \"retired\"}");
@@ -373,8 +364,7 @@ final class MigrationGuideIT {
     }
 
     private Launcher.Result inspect(Path data) {
-        Launcher.Result result =
-                Launcher.run(server.agent().http(), "snapshot", "inspect", data.toString());
+        Launcher.Result result = Launcher.run(server.agent().http(), "snapshot", "inspect", data.toString());
         assertThat(result.exit()).as(result.all()).isZero();
         return result;
     }
@@ -408,9 +398,7 @@ final class MigrationGuideIT {
 
     private void startConsul(List<Node> nodes) throws Exception {
         for (Node node : nodes) {
-            operator.sh(
-                    node,
-                    """
+            operator.sh(node, """
                     ln -s CONSUL_BINARY /usr/local/bin/consul
                     ln -s "$PWD/agent.json" /etc/consul.d
                     systemctl enable --now consul
@@ -426,36 +414,34 @@ final class MigrationGuideIT {
         operator.fillIn("runuser -u consul -- ", "");
         operator.useToken(TOKEN);
         Map<String, String> agentTokens = Map.of("master", TOKEN, "agent", TOKEN);
-        cluster =
-                plan.onLoopback()
-                        .with("encrypt", GuideSite.GOSSIP_KEY)
-                        .with("primary_datacenter", "dc1")
-                        .with("disable_update_check", true)
-                        .with("retry_interval", "1s")
-                        .with("performance", Map.of("raft_multiplier", 2))
-                        .with(
-                                "acl",
-                                Map.of(
-                                        "enabled",
-                                        true,
-                                        "default_policy",
-                                        "deny",
-                                        // A revocation must reach Consul's client agent at once.
-                                        "token_ttl",
-                                        "1s",
-                                        "tokens",
-                                        agentTokens))
-                        .token(TOKEN)
-                        .prepare();
+        cluster = plan.onLoopback()
+                .with("encrypt", GuideSite.GOSSIP_KEY)
+                .with("primary_datacenter", "dc1")
+                .with("disable_update_check", true)
+                .with("retry_interval", "1s")
+                .with("performance", Map.of("raft_multiplier", 2))
+                .with(
+                        "acl",
+                        Map.of(
+                                "enabled",
+                                true,
+                                "default_policy",
+                                "deny",
+                                // A revocation must reach Consul's client agent at once.
+                                "token_ttl",
+                                "1s",
+                                "tokens",
+                                agentTokens))
+                .token(TOKEN)
+                .prepare();
         server = cluster.node("s1");
         operator.fillIn("CONSUL_BINARY", consul);
     }
 
     /**
      * Waits until Consul is ready on a node. A client agent of Consul 1.7.3 with ACLs can <a
-     * href="https://github.com/hashicorp/consul/issues/7955">panic at startup</a>. Any Consul agent
-     * exits if its DNS or HTTP server takes more than a second to start. This method then restarts
-     * the agent, as its systemd unit would.
+     * href="https://github.com/hashicorp/consul/issues/7955">panic at startup</a>. Any Consul agent exits if its DNS or
+     * HTTP server takes more than a second to start. This method then restarts the agent, as its systemd unit would.
      */
     private static void awaitConsul(Node node) {
         AgentProcess agent = node.agent();
@@ -490,8 +476,7 @@ final class MigrationGuideIT {
         try (var verify = operator.follow(GUIDE, VERIFY)) {
             eventually()
                     .untilAsserted(() ->
-                            assertThat(verify.run(server, "registry members"))
-                                    .contains("c1", "generation"));
+                            assertThat(verify.run(server, "registry members")).contains("c1", "generation"));
         }
     }
 
@@ -517,17 +502,17 @@ final class MigrationGuideIT {
 
     /** An operator substitutes the data directory but not the unit, so the agent keeps running. */
     private void assertRecoveryMovesNoLiveDatabase() throws Exception {
-        List<String> moves =
-                GuideOperator.blocksByHeading("outage-recovery.md").values().stream()
-                        .flatMap(List::stream)
-                        .filter(block -> block.contains("mv "))
-                        .toList();
+        List<String> moves = GuideOperator.blocksByHeading("outage-recovery.md").values().stream()
+                .flatMap(List::stream)
+                .filter(block -> block.contains("mv "))
+                .toList();
         assertThat(moves).isNotEmpty();
         for (String block : moves) {
             Launcher.Result result = operator.trySh(server, block.replace("registry leave", ":"));
             assertThat(server.agent().dataDir().resolve("db")).as(block).isDirectory();
             assertThat(result.exit()).as(block).isNotZero();
-            assertThat(result.out()).contains(String.valueOf(server.agent().process().pid()));
+            assertThat(result.out())
+                    .contains(String.valueOf(server.agent().process().pid()));
         }
     }
 
@@ -540,11 +525,12 @@ final class MigrationGuideIT {
 
     private void changeKeyring(String method, String key) {
         String request = "{\"Key\": \"%s\"}".formatted(key);
-        eventually().until(() -> server.send(method, "/v1/operator/keyring", request).isOk());
+        eventually()
+                .until(() ->
+                        server.send(method, "/v1/operator/keyring", request).isOk());
     }
 
-    private static void switchBack(GuideOperator.Procedure rollBack, List<Node> nodes)
-            throws Exception {
+    private static void switchBack(GuideOperator.Procedure rollBack, List<Node> nodes) throws Exception {
         for (Node node : nodes) {
             rollBack.run(node, "mv $consul.saved");
         }
@@ -574,8 +560,7 @@ final class MigrationGuideIT {
             assertThat(operator.trySh(server, "registry status").out()).contains("probably Consul");
 
             for (Node node : cluster.nodes()) {
-                assertThat(operator.follow(GUIDE, CHECK).run(node, "validate"))
-                        .contains(NOT_IMPORTED);
+                assertThat(operator.follow(GUIDE, CHECK).run(node, "validate")).contains(NOT_IMPORTED);
                 Set<String> before = entries(node);
                 rollBack.run(node, "mktemp");
                 assertOnlyMoved(before, entries(node));
@@ -590,10 +575,8 @@ final class MigrationGuideIT {
         assertThat(after)
                 .filteredOn(name -> !name.startsWith("registry-"))
                 .as("files that stay in the data directory")
-                .allMatch(name ->
-                        name.matches(
-                                "node-id|checkpoint-signature|raft|serf|serf/\\w+\\.(snapshot|keyring)"
-                                        + "|raft/(raft.db|peers.info|snapshots|wal).*|(services|checks).*"));
+                .allMatch(name -> name.matches("node-id|checkpoint-signature|raft|serf|serf/\\w+\\.(snapshot|keyring)"
+                        + "|raft/(raft.db|peers.info|snapshots|wal).*|(services|checks).*"));
         assertThat(after.stream().map(name -> name.replaceFirst("^registry-[^/]+/", "")))
                 .containsAll(before);
     }
@@ -616,8 +599,7 @@ final class MigrationGuideIT {
             }
             node.put(
                     "/v1/agent/service/register",
-                    "{\"Name\": \"%s\", \"Check\": {\"TTL\": \"1h\", \"Status\": \"passing\"}}"
-                            .formatted(service()));
+                    "{\"Name\": \"%s\", \"Check\": {\"TTL\": \"1h\", \"Status\": \"passing\"}}".formatted(service()));
             // After a restart, Consul treats a TTL check that was never updated as critical.
             node.put("/v1/agent/check/pass/service:" + service(), "");
         }
@@ -640,49 +622,40 @@ final class MigrationGuideIT {
 
     private static JsonNode createToken(Node node, String request) {
         // Consul rejects the request until its leader has initialized the ACL system.
-        var created =
-                eventually()
-                        .until(
-                                () -> node.send("PUT", "/v1/acl/token", request),
-                                response -> response.isOk());
+        var created = eventually().until(() -> node.send("PUT", "/v1/acl/token", request), response -> response.isOk());
         return Json.tree(created.body());
     }
 
     private void assertCurrentData() {
         assertKeyAndTokens();
-        eventually()
-                .untilAsserted(() -> {
-                    assertThat(server.getJson("/v1/catalog/services").fieldNames())
-                            .toIterable()
-                            .containsExactlyInAnyOrder("consul", service());
-                    assertThat(server.getJson("/v1/health/service/" + service() + "?passing"))
-                            .hasSameSizeAs(cluster.nodes());
-                    for (Node node : cluster.nodes()) {
-                        assertThat(node.getJson("/v1/agent/services").fieldNames())
-                                .toIterable()
-                                .as("services of %s", node)
-                                .containsExactly(service());
-                        assertThat(node.getJson("/v1/agent/checks").findValuesAsText("Status"))
-                                .as("checks of %s", node)
-                                .containsExactly("passing");
-                    }
-                });
+        eventually().untilAsserted(() -> {
+            assertThat(server.getJson("/v1/catalog/services").fieldNames())
+                    .toIterable()
+                    .containsExactlyInAnyOrder("consul", service());
+            assertThat(server.getJson("/v1/health/service/" + service() + "?passing"))
+                    .hasSameSizeAs(cluster.nodes());
+            for (Node node : cluster.nodes()) {
+                assertThat(node.getJson("/v1/agent/services").fieldNames())
+                        .toIterable()
+                        .as("services of %s", node)
+                        .containsExactly(service());
+                assertThat(node.getJson("/v1/agent/checks").findValuesAsText("Status"))
+                        .as("checks of %s", node)
+                        .containsExactly("passing");
+            }
+        });
     }
 
     private void assertKeyAndTokens() {
         for (Node node : cluster.nodes()) {
             for (JsonNode token : tokens) {
                 String secret = token.path("SecretID").asText();
-                eventually()
-                        .untilAsserted(() -> {
-                            var read = node.sendAs(secret, "GET", "/v1/kv/generation?raw", "");
-                            assertThat(read.status() + " " + read.text())
-                                    .as("token %d on %s", tokens.indexOf(token) + 1, node)
-                                    .startsWith(
-                                            token.equals(tokens.getLast())
-                                                    ? "200 " + tokens.size()
-                                                    : "403 ");
-                        });
+                eventually().untilAsserted(() -> {
+                    var read = node.sendAs(secret, "GET", "/v1/kv/generation?raw", "");
+                    assertThat(read.status() + " " + read.text())
+                            .as("token %d on %s", tokens.indexOf(token) + 1, node)
+                            .startsWith(token.equals(tokens.getLast()) ? "200 " + tokens.size() : "403 ");
+                });
             }
         }
     }

@@ -40,7 +40,9 @@ final class MonitoringIT {
     private static final Pattern SELECTOR =
             Pattern.compile("\\b(?:(?:consul|registry_haproxy)_\\w+|up\\b)(?:\\{[^}]*})?");
 
-    @TempDir Path directory;
+    @TempDir
+    Path directory;
+
     private final List<Process> processes = new ArrayList<>();
 
     @AfterEach
@@ -58,14 +60,12 @@ final class MonitoringIT {
         Files.copy(RULES, directory.resolve("prometheus-alerts.yaml"));
         Path copy = Files.copy(cases, directory.resolve("alerts-test.yaml"));
 
-        Launcher.Result result =
-                Launcher.run(List.of("promtool", "test", "rules", copy.toString()), Map.of(), "");
+        Launcher.Result result = Launcher.run(List.of("promtool", "test", "rules", copy.toString()), Map.of(), "");
 
         assertThat(result.exit()).as(result.all()).isZero();
         assertThat(rules().findValuesAsText("alert"))
                 .as("each alert needs a case in %s", cases)
-                .allSatisfy(alert ->
-                        assertThat(cases).content().contains("alertname=\"" + alert + "\""));
+                .allSatisfy(alert -> assertThat(cases).content().contains("alertname=\"" + alert + "\""));
     }
 
     @Test
@@ -75,13 +75,13 @@ final class MonitoringIT {
         int[] firstPorts = Ports.free(5);
         String firstGossipAddress = "127.0.0.1:" + firstPorts[2];
         int[] ports = Ports.free(3);
-        try (AgentProcess first =
-                        server("s1", firstGossipAddress, certificates).ports(firstPorts).prepare();
-                AgentProcess second = server("s2", firstGossipAddress, certificates).prepare();
-                var prometheus =
-                        new RegistryClient(URI.create("http://127.0.0.1:" + ports[0]), null);
-                var controller =
-                        new RegistryClient(URI.create("http://127.0.0.1:" + ports[1]), null)) {
+        try (AgentProcess first = server("s1", firstGossipAddress, certificates)
+                        .ports(firstPorts)
+                        .prepare();
+                AgentProcess second =
+                        server("s2", firstGossipAddress, certificates).prepare();
+                var prometheus = new RegistryClient(URI.create("http://127.0.0.1:" + ports[0]), null);
+                var controller = new RegistryClient(URI.create("http://127.0.0.1:" + ports[1]), null)) {
             first.spawn();
             second.spawn();
             startPrometheus(ports[0], first, second, ports[1]);
@@ -89,7 +89,8 @@ final class MonitoringIT {
             first.awaitReady();
             second.awaitReady();
             String service = "{\"Name\":\"web\",\"Port\":%d}".formatted(first.httpPort());
-            assertThat(first.send("PUT", "/v1/agent/service/register", service).isOk()).isTrue();
+            assertThat(first.send("PUT", "/v1/agent/service/register", service).isOk())
+                    .isTrue();
 
             Set<String> pending = queries();
             pending.add("consul_serf_member_join >= 2");
@@ -124,14 +125,14 @@ final class MonitoringIT {
                 }
             });
             for (AgentProcess agent : List.of(first, second)) {
-                assertEachMetricHasHelp(agent.get("/v1/agent/metrics?format=prometheus").text());
+                assertEachMetricHasHelp(
+                        agent.get("/v1/agent/metrics?format=prometheus").text());
             }
             assertEachMetricHasHelp(controller.get("/metrics", WAIT_TIMEOUT).text());
         }
     }
 
-    private AgentProcess.Builder server(
-            String name, String joinAddress, Certificates certificates) {
+    private AgentProcess.Builder server(String name, String joinAddress, Certificates certificates) {
         return AgentProcess.agent()
                 .with("node_name", name)
                 .with("bootstrap_expect", 2)
@@ -147,16 +148,12 @@ final class MonitoringIT {
                         Map.of(
                                 "local_storage",
                                 Map.of("path", directory.resolve("snapshots").toString())))
-                .with(
-                        "telemetry",
-                        Map.of("prometheus_retention_time", "5m", "disable_hostname", true));
+                .with("telemetry", Map.of("prometheus_retention_time", "5m", "disable_hostname", true));
     }
 
-    private void startPrometheus(
-            int port, AgentProcess first, AgentProcess second, int controllerPort)
+    private void startPrometheus(int port, AgentProcess first, AgentProcess second, int controllerPort)
             throws IOException {
-        String config =
-                """
+        String config = """
                 global: {scrape_interval: 1s}
                 rule_files: ['%s']
                 scrape_configs:
@@ -166,50 +163,41 @@ final class MonitoringIT {
                     static_configs: [{targets: ['%s', '%s']}]
                   - job_name: registry-haproxy
                     static_configs: [{targets: ['127.0.0.1:%d']}]
-                """
-                        .formatted(RULES, first.http(), second.http(), controllerPort);
-        Process process =
-                new ProcessBuilder(
-                                "prometheus",
-                                "--config.file="
-                                        + Files.writeString(
-                                                directory.resolve("prometheus.yaml"), config),
-                                "--storage.tsdb.path=" + directory.resolve("tsdb"),
-                                "--web.listen-address=127.0.0.1:" + port)
-                        .redirectErrorStream(true)
-                        .redirectOutput(directory.resolve("prometheus.log").toFile())
-                        .start();
+                """.formatted(RULES, first.http(), second.http(), controllerPort);
+        Process process = new ProcessBuilder(
+                        "prometheus",
+                        "--config.file=" + Files.writeString(directory.resolve("prometheus.yaml"), config),
+                        "--storage.tsdb.path=" + directory.resolve("tsdb"),
+                        "--web.listen-address=127.0.0.1:" + port)
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve("prometheus.log").toFile())
+                .start();
         CleanupReaper.killOnExit(process);
         processes.add(process);
     }
 
-    private void startController(AgentProcess agent, int metricsPort, int servicePort)
-            throws IOException {
-        String config =
-                """
+    private void startController(AgentProcess agent, int metricsPort, int servicePort) throws IOException {
+        String config = """
                 agents: [http://%s]
                 listen: 127.0.0.1:%d
                 data_dir: controller
                 haproxy: {config: haproxy.cfg, socket: admin.sock}
                 services:
                   web: {bind: "127.0.0.1:%d"}
-                """
-                        .formatted(agent.http(), metricsPort, servicePort);
+                """.formatted(agent.http(), metricsPort, servicePort);
         Path file = Files.writeString(directory.resolve("registry-haproxy.yaml"), config);
-        processes.add(
-                Launcher.startRegistryHaproxy(file, directory.resolve("registry-haproxy.log")));
+        processes.add(Launcher.startRegistryHaproxy(file, directory.resolve("registry-haproxy.log")));
     }
 
     /**
-     * Returns the PromQL queries that must return data. These are the dashboard's queries, and each
-     * metric selector that appears in the dashboard or in the alerting rules.
+     * Returns the PromQL queries that must return data. These are the dashboard's queries, and each metric selector
+     * that appears in the dashboard or in the alerting rules.
      */
     private static Set<String> queries() throws IOException {
-        String dashboard =
-                Files.readString(DASHBOARD)
-                        .replace("$__rate_interval", "1m")
-                        .replace("$job", "registry")
-                        .replace("$haproxy_job", "registry-haproxy");
+        String dashboard = Files.readString(DASHBOARD)
+                .replace("$__rate_interval", "1m")
+                .replace("$job", "registry")
+                .replace("$haproxy_job", "registry-haproxy");
         JsonNode tree = new ObjectMapper().readTree(dashboard);
         var queries = new LinkedHashSet<>(tree.findValuesAsText("expr"));
         assertThat(queries).isNotEmpty();
@@ -218,10 +206,7 @@ final class MonitoringIT {
         expressions.addAll(tree.findValuesAsText("definition"));
         expressions.addAll(rules().findValuesAsText("expr"));
         expressions.forEach(expression ->
-                SELECTOR.matcher(expression)
-                        .results()
-                        .map(MatchResult::group)
-                        .forEach(queries::add));
+                SELECTOR.matcher(expression).results().map(MatchResult::group).forEach(queries::add));
         return queries;
     }
 
@@ -236,16 +221,14 @@ final class MonitoringIT {
     }
 
     private static JsonNode query(RegistryClient prometheus, String query) throws Exception {
-        var response =
-                prometheus.get(
-                        "/api/v1/query?query=" + URLEncoder.encode(query, UTF_8), WAIT_TIMEOUT);
+        var response = prometheus.get("/api/v1/query?query=" + URLEncoder.encode(query, UTF_8), WAIT_TIMEOUT);
         assertThat(response.isOk()).as("%s: %s", query, response.text()).isTrue();
         return new ObjectMapper().readTree(response.body()).requiredAt("/data/result");
     }
 
     /**
-     * Asserts that the help text of each metric is a sentence. If metrics.txt does not list a
-     * metric, the agent uses the metric's name as the help text, and this assertion fails.
+     * Asserts that the help text of each metric is a sentence. If metrics.txt does not list a metric, the agent uses
+     * the metric's name as the help text, and this assertion fails.
      */
     private static void assertEachMetricHasHelp(String exposition) {
         assertThat(exposition.lines().filter(line -> line.startsWith("# HELP ")))

@@ -20,8 +20,7 @@ public record OpenApi(String text, JsonNode root) {
      *
      * @param parameters the parameters of the path and of the operation, with references resolved
      */
-    public record Operation(
-            String method, String path, JsonNode definition, List<JsonNode> parameters) {
+    public record Operation(String method, String path, JsonNode definition, List<JsonNode> parameters) {
         String id() {
             return definition.required("operationId").asText();
         }
@@ -46,14 +45,12 @@ public record OpenApi(String text, JsonNode root) {
         for (Map.Entry<String, JsonNode> path : root.get("paths").properties()) {
             for (Map.Entry<String, JsonNode> method : path.getValue().properties()) {
                 if (!method.getKey().equals("parameters")) {
-                    List<JsonNode> parameters =
-                            Stream.of(path.getValue(), method.getValue())
-                                    .flatMap(owner -> owner.path("parameters").valueStream())
-                                    .map(this::resolve)
-                                    .toList();
+                    List<JsonNode> parameters = Stream.of(path.getValue(), method.getValue())
+                            .flatMap(owner -> owner.path("parameters").valueStream())
+                            .map(this::resolve)
+                            .toList();
                     String name = method.getKey().toUpperCase(Locale.ROOT);
-                    operations.add(
-                            new Operation(name, path.getKey(), method.getValue(), parameters));
+                    operations.add(new Operation(name, path.getKey(), method.getValue(), parameters));
                 }
             }
         }

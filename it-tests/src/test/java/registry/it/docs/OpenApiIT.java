@@ -30,8 +30,7 @@ import registry.it.docs.OpenApi.Operation;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Tests that the OpenAPI document is valid, and that a real server's requests and responses conform
- * to the document.
+ * Tests that the OpenAPI document is valid, and that a real server's requests and responses conform to the document.
  */
 final class OpenApiIT {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -39,13 +38,12 @@ final class OpenApiIT {
     private static final String JSON_SCHEMA = "/content/application~1json/schema";
 
     /**
-     * The write requests that the test sends first, so that the read requests have data to return.
-     * Each line has five columns: the operation ID, the expected status, the query string, the
-     * request body, and an optional assignment. An assignment such as {@code session=ID} stores the
-     * response field {@code ID} in the variable {@code session} for later requests.
+     * The write requests that the test sends first, so that the read requests have data to return. Each line has five
+     * columns: the operation ID, the expected status, the query string, the request body, and an optional assignment.
+     * An assignment such as {@code session=ID} stores the response field {@code ID} in the variable {@code session} for
+     * later requests.
      */
-    private static final String WRITES =
-            """
+    private static final String WRITES = """
             agentServiceRegister | 200 | | {"Name":"web","Port":80,"Tags":["v1"],"Meta":{"a":"b"},"Locality":{"Region":"r"},"TaggedAddresses":{"wan":{"Address":"10.0.0.1","Port":80}},"Check":{"CheckID":"ttl","TTL":"1h","Status":"passing"}} |
             agentServiceRegister | 200 | | {"Name":"db","Check":{"HTTP":"http://127.0.0.1:1/","Interval":"1h","Timeout":"1s"}} |
             agentCheckRegister | 200 | | {"Name":"disk","TTL":"1h","Status":"passing"} |
@@ -76,8 +74,7 @@ final class OpenApiIT {
             aclAuthorize | 200 | | [{"Resource":"key","Segment":"k","Access":"read"}] |
             """;
 
-    private static final String DELETES =
-            """
+    private static final String DELETES = """
             kvDelete | 200 | | |
             sessionDestroy | 200 | | |
             aclBindingRuleDelete | 200 | | |
@@ -89,21 +86,19 @@ final class OpenApiIT {
 
     private final OpenApi api;
     private final JsonNode closedSchemas;
-    private final Map<String, String> variables =
-            new HashMap<>(
-                    Map.of(
-                            "service",
-                            "web",
-                            "node",
-                            "n1",
-                            "state",
-                            "any",
-                            "name",
-                            "sample",
-                            "key",
-                            "k",
-                            "template",
-                            "builtin/service"));
+    private final Map<String, String> variables = new HashMap<>(Map.of(
+            "service",
+            "web",
+            "node",
+            "n1",
+            "state",
+            "any",
+            "name",
+            "sample",
+            "key",
+            "k",
+            "template",
+            "builtin/service"));
     private final Set<String> violations = new TreeSet<>();
     private final Set<String> succeeded = new HashSet<>();
 
@@ -127,14 +122,14 @@ final class OpenApiIT {
     @Test
     @RequiresPrograms("curl")
     void realRequestsAndResponsesMatchTheirSchemas() throws Exception {
-        try (AgentProcess agent =
-                AgentProcess.agent()
-                        .denyByDefault("initial_management", "root")
-                        .with("acl_agent_token", "root")
-                        .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
-                        .start()) {
+        try (AgentProcess agent = AgentProcess.agent()
+                .denyByDefault("initial_management", "root")
+                .with("acl_agent_token", "root")
+                .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
+                .start()) {
             RegistryClient client = agent.client();
-            await().until(() -> client.get("/v1/operator/autopilot/health", WAIT_TIMEOUT).isOk());
+            await().until(() ->
+                    client.get("/v1/operator/autopilot/health", WAIT_TIMEOUT).isOk());
             send(client, WRITES);
             assertEachSecuritySchemeIsAccepted(client);
             readEverything(client);
@@ -147,8 +142,7 @@ final class OpenApiIT {
         }
         assertThat(violations).withFailMessage(String.join("\n", violations)).isEmpty();
         assertThat(api.operations())
-                .filteredOn(
-                        operation -> operation.method().equals("GET") && hasJsonResponse(operation))
+                .filteredOn(operation -> operation.method().equals("GET") && hasJsonResponse(operation))
                 .extracting(Operation::id)
                 .as("every read must succeed once; extend WRITES to create the state that it needs")
                 .isSubsetOf(succeeded);
@@ -164,30 +158,27 @@ final class OpenApiIT {
         for (JsonNode scheme : schemes) {
             String name = scheme.path("name").asText();
             String url = authorized.agent() + path;
-            List<String> arguments =
-                    switch (scheme.path("in").asText()) {
-                        case "query" -> List.of(url + "?" + name + "=root");
-                        case "header" -> List.of("-H", name + ": root", url);
-                        default ->
-                                List.of(
-                                        "-H",
-                                        "Authorization: " + scheme.get("scheme").asText() + " root",
-                                        url);
-                    };
+            List<String> arguments = switch (scheme.path("in").asText()) {
+                case "query" -> List.of(url + "?" + name + "=root");
+                case "header" -> List.of("-H", name + ": root", url);
+                default ->
+                    List.of("-H", "Authorization: " + scheme.get("scheme").asText() + " root", url);
+            };
             var command = new ArrayList<>(List.of("curl", "-sSf", "--noproxy", "*"));
             command.addAll(arguments);
-            assertThat(Launcher.run(command, Map.of(), "").exit()).as("%s", scheme).isZero();
+            assertThat(Launcher.run(command, Map.of(), "").exit())
+                    .as("%s", scheme)
+                    .isZero();
         }
     }
 
     private void send(RegistryClient client, String requests) throws Exception {
         for (String line : requests.lines().toList()) {
             String[] columns = line.split(" ?\\| ?", -1);
-            Operation operation =
-                    api.operations().stream()
-                            .filter(each -> each.id().equals(columns[0]))
-                            .findFirst()
-                            .orElseThrow();
+            Operation operation = api.operations().stream()
+                    .filter(each -> each.id().equals(columns[0]))
+                    .findFirst()
+                    .orElseThrow();
             JsonNode response = call(client, operation, columns[2], columns[3], Set.of(columns[1]));
             if (!columns[4].isEmpty()) {
                 String[] variable = columns[4].split("=", -1);
@@ -200,11 +191,7 @@ final class OpenApiIT {
         for (Operation operation : api.operations()) {
             if (operation.method().equals("GET") && hasJsonResponse(operation)) {
                 Set<String> documented = new HashSet<>();
-                operation
-                        .definition()
-                        .get("responses")
-                        .fieldNames()
-                        .forEachRemaining(documented::add);
+                operation.definition().get("responses").fieldNames().forEachRemaining(documented::add);
                 call(client, operation, "", "", documented);
             }
         }
@@ -217,16 +204,12 @@ final class OpenApiIT {
     }
 
     /**
-     * Sends a request, asserts that the response has one of the expected statuses, and records any
-     * schema violations in the request and response bodies. Returns the parsed response body, or a
-     * missing node if the body is empty or is not JSON.
+     * Sends a request, asserts that the response has one of the expected statuses, and records any schema violations in
+     * the request and response bodies. Returns the parsed response body, or a missing node if the body is empty or is
+     * not JSON.
      */
     private JsonNode call(
-            RegistryClient client,
-            Operation operation,
-            String query,
-            String body,
-            Set<String> expectedStatuses)
+            RegistryClient client, Operation operation, String query, String body, Set<String> expectedStatuses)
             throws Exception {
         String target = expand(operation.path() + query);
         String request = operation.method() + " " + target;
@@ -250,8 +233,7 @@ final class OpenApiIT {
         JsonNode schema =
                 api.resolve(operation.definition().at("/responses/" + status)).at(JSON_SCHEMA);
         if (schema.isMissingNode()) {
-            violations.add(
-                    "%s: the JSON body of status %s is not documented".formatted(request, status));
+            violations.add("%s: the JSON body of status %s is not documented".formatted(request, status));
         } else {
             validate(request, schema, value);
         }
@@ -259,15 +241,13 @@ final class OpenApiIT {
     }
 
     /**
-     * Replaces each placeholder in a path template with the value of the variable of the same name,
-     * or with {@code any} if that variable is not set. The placeholder {@code {id}} instead uses
-     * the variable that is named after the preceding resource. For example, {@code /policy/{id}}
-     * uses the variable {@code policy}.
+     * Replaces each placeholder in a path template with the value of the variable of the same name, or with {@code any}
+     * if that variable is not set. The placeholder {@code {id}} instead uses the variable that is named after the
+     * preceding resource. For example, {@code /policy/{id}} uses the variable {@code policy}.
      */
     private String expand(String template) {
         String named = template.replaceFirst("/([\\w-]+)/(id/)?\\{id}", "/$1/$2{$1}");
-        return VARIABLE.matcher(named)
-                .replaceAll(name -> variables.getOrDefault(name.group(1), "any"));
+        return VARIABLE.matcher(named).replaceAll(name -> variables.getOrDefault(name.group(1), "any"));
     }
 
     private void validate(String context, JsonNode schema, JsonNode value) {
@@ -288,9 +268,7 @@ final class OpenApiIT {
 
     private static void close(JsonNode node) {
         node.forEach(OpenApiIT::close);
-        if (node instanceof ObjectNode schema
-                && schema.has("properties")
-                && !schema.has("additionalProperties")) {
+        if (node instanceof ObjectNode schema && schema.has("properties") && !schema.has("additionalProperties")) {
             schema.put("additionalProperties", false);
         }
     }

@@ -28,19 +28,17 @@ import registry.it.Launcher;
 import registry.it.Node;
 
 /**
- * A production site as the guides describe it: three servers and two application hosts from {@code
- * registry setup -acl}, with mTLS, snapshot uploads, and a notification watch on the first server.
- * One host defines the service {@code web} in a file, and the other registers it through the API.
+ * A production site as the guides describe it: three servers and two application hosts from {@code registry setup
+ * -acl}, with mTLS, snapshot uploads, and a notification watch on the first server. One host defines the service
+ * {@code web} in a file, and the other registers it through the API.
  *
- * <p>The agents read only their own {@code /etc/consul.d}. Flags supply what a real host gets from
- * its host name and its own file system, and shorten the snapshot interval.
+ * <p>The agents read only their own {@code /etc/consul.d}. Flags supply what a real host gets from its host name and
+ * its own file system, and shorten the snapshot interval.
  */
 final class OperatedSite implements AutoCloseable {
     static final String TLS = "tls.md";
 
-    /**
-     * Matches a permission in either of the notations {@code acl:write} and {@code acl = "write"}.
-     */
+    /** Matches a permission in either of the notations {@code acl:write} and {@code acl = "write"}. */
     private static final Pattern PERMISSION = Pattern.compile("`(\\w+)(?::| = \")(read|write)");
 
     final Cluster cluster;
@@ -74,14 +72,12 @@ final class OperatedSite implements AutoCloseable {
         operator = site.operator;
         caHost = cluster.node("s3");
         webhook = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-        webhook.createContext(
-                "/",
-                exchange -> {
-                    JsonNode body = Json.tree(exchange.getRequestBody().readAllBytes());
-                    messages.add(body.path("text").asText().lines().findFirst().orElse(""));
-                    exchange.sendResponseHeaders(200, -1);
-                    exchange.close();
-                });
+        webhook.createContext("/", exchange -> {
+            JsonNode body = Json.tree(exchange.getRequestBody().readAllBytes());
+            messages.add(body.path("text").asText().lines().findFirst().orElse(""));
+            exchange.sendResponseHeaders(200, -1);
+            exchange.close();
+        });
         webhook.start();
     }
 
@@ -101,9 +97,8 @@ final class OperatedSite implements AutoCloseable {
         String join = servers.stream().map(Node::address).collect(Collectors.joining(","));
         for (Node node : all) {
             String role = node.isServer() ? "-server" : "-client";
-            String setup =
-                    "registry setup %s -acl -join=%s -bind=%s -config-dir=/etc/consul.d"
-                            .formatted(role, join, node.address());
+            String setup = "registry setup %s -acl -join=%s -bind=%s -config-dir=/etc/consul.d"
+                    .formatted(role, join, node.address());
             if (gossipKey == null) {
                 gossipKey = find(operator.sh(node, setup), "(?m)^ +(\\S{43}=)$");
             } else {
@@ -115,9 +110,7 @@ final class OperatedSite implements AutoCloseable {
         }
         site.start(all.toArray(Node[]::new));
 
-        webToken =
-                caHost.putJson(
-                        "/v1/acl/token", "{\"ServiceIdentities\": [{\"ServiceName\": \"web\"}]}");
+        webToken = caHost.putJson("/v1/acl/token", "{\"ServiceIdentities\": [{\"ServiceName\": \"web\"}]}");
         defineWebInFile();
         operator.sh(webHosts().getFirst(), "systemctl reload registry");
         registerWebThroughApi();
@@ -130,19 +123,13 @@ final class OperatedSite implements AutoCloseable {
         node.agent().reconfigure("node_name", name);
         String snapshots =
                 "-hcl='snapshot_agent { snapshot { interval = \"2s\" } local_storage { path = \"/var/lib/registry-snapshots\" } }'";
-        String flags =
-                "-config-dir=/etc/consul.d -data-dir=/var/lib/registry -node=%s -client=%s %s"
-                        .formatted(name, node.address(), node.isServer() ? snapshots : "");
-        String unit =
-                """
+        String flags = "-config-dir=/etc/consul.d -data-dir=/var/lib/registry -node=%s -client=%s %s"
+                .formatted(name, node.address(), node.isServer() ? snapshots : "");
+        String unit = """
                 #!/bin/sh
                 cd %s
                 exec %s agent %s
-                """
-                        .formatted(
-                                node.agent().directory(),
-                                Launcher.registry(),
-                                operator.localize(node, flags));
+                """.formatted(node.agent().directory(), Launcher.registry(), operator.localize(node, flags));
         node.agent().command(writeScript(node, "unit", unit));
     }
 
@@ -163,7 +150,8 @@ final class OperatedSite implements AutoCloseable {
             configure(
                     node,
                     "uploads.hcl",
-                    operator.follow(GuideSite.BACKUP_GUIDE, "Schedule snapshots").block("command"));
+                    operator.follow(GuideSite.BACKUP_GUIDE, "Schedule snapshots")
+                            .block("command"));
         } else {
             configure(node, "tls.hcl", settings.replace("-server-", "-client-"));
         }
@@ -190,19 +178,15 @@ final class OperatedSite implements AutoCloseable {
     void registerWebThroughApi() throws Exception {
         Node host = webHosts().getLast();
         var response =
-                host.sendAs(
-                        webToken.path("SecretID").asText(),
-                        "PUT",
-                        "/v1/agent/service/register",
-                        definition(host));
+                host.sendAs(webToken.path("SecretID").asText(), "PUT", "/v1/agent/service/register", definition(host));
         assertThat(response.status()).as(response.text()).isEqualTo(200);
     }
 
     private String definition(Node host) {
         return """
         {"name": "web", "token": "%s", "check": {"http": "http://%s/", "interval": "1s"}}
-        """
-                .formatted(webToken.path("SecretID").asText(), application(host).address());
+        """.formatted(
+                        webToken.path("SecretID").asText(), application(host).address());
     }
 
     void createCa() throws Exception {
@@ -211,10 +195,7 @@ final class OperatedSite implements AutoCloseable {
 
     /** Installs a file in the directory of {@link #caHost} as the node's {@code ca_file}. */
     void installCa(Node node, String file) throws IOException {
-        Files.copy(
-                caHost.agent().directory().resolve(file),
-                configFile(node, "consul-agent-ca.pem"),
-                REPLACE_EXISTING);
+        Files.copy(caHost.agent().directory().resolve(file), configFile(node, "consul-agent-ca.pem"), REPLACE_EXISTING);
     }
 
     /** Runs a command that creates a certificate, and installs the result on the node. */
@@ -257,25 +238,23 @@ final class OperatedSite implements AutoCloseable {
     }
 
     /**
-     * Gives the shell a token with the permissions that one line of a guide's introduction names.
-     * Write permissions cover only the given node and the service {@code web}.
+     * Gives the shell a token with the permissions that one line of a guide's introduction names. Write permissions
+     * cover only the given node and the service {@code web}.
      *
      * @param task text that identifies the line
      */
     void useTokenFor(String guide, String task, String nodeName) throws Exception {
-        List<String> lines =
-                GuideOperator.read(guide)
-                        .lines()
-                        .takeWhile(line -> !line.startsWith("## "))
-                        .filter(line -> line.contains(task) && PERMISSION.matcher(line).find())
-                        .toList();
+        List<String> lines = GuideOperator.read(guide)
+                .lines()
+                .takeWhile(line -> !line.startsWith("## "))
+                .filter(line -> line.contains(task) && PERMISSION.matcher(line).find())
+                .toList();
         assertThat(lines).as("permissions for \"%s\" in %s", task, guide).hasSize(1);
-        String rules =
-                PERMISSION
-                        .matcher(lines.getFirst())
-                        .results()
-                        .map(each -> rule(each.group(1), each.group(2), nodeName))
-                        .collect(Collectors.joining("\n"));
+        String rules = PERMISSION
+                .matcher(lines.getFirst())
+                .results()
+                .map(each -> rule(each.group(1), each.group(2), nodeName))
+                .collect(Collectors.joining("\n"));
         operator.useToken(createToken(rules));
     }
 
@@ -285,13 +264,9 @@ final class OperatedSite implements AutoCloseable {
             case "acl", "keyring", "operator" -> resource + " = \"" + level + "\"";
             case "key" -> "key_prefix \"registry-haproxy/\"" + policy;
             default ->
-                    level.equals("read")
-                            ? resource + "_prefix \"\"" + policy
-                            : "%s \"%s\"%s"
-                                    .formatted(
-                                            resource,
-                                            resource.equals("service") ? "web" : nodeName,
-                                            policy);
+                level.equals("read")
+                        ? resource + "_prefix \"\"" + policy
+                        : "%s \"%s\"%s".formatted(resource, resource.equals("service") ? "web" : nodeName, policy);
         };
     }
 
@@ -300,21 +275,21 @@ final class OperatedSite implements AutoCloseable {
         Node agent = webHosts().getFirst();
         String name = UUID.randomUUID().toString();
         agent.put("/v1/acl/policy", Json.write(Map.of("Name", name, "Rules", rules)));
-        JsonNode token =
-                agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"" + name + "\"}]}");
+        JsonNode token = agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"" + name + "\"}]}");
         shellTokenIds.add(token.path("AccessorID").asText());
         return token.path("SecretID").asText();
     }
 
     /**
-     * Asserts that the data is intact on every node, health changes reach the catalog, uploads
-     * continue, the status is healthy, and nobody has been alerted.
+     * Asserts that the data is intact on every node, health changes reach the catalog, uploads continue, the status is
+     * healthy, and nobody has been alerted.
      */
     void verifyAfter(String step) throws Exception {
         System.out.println("verifying the site after: " + step);
         // Nothing may depend on the token of the operator who performed the step.
         for (String id : shellTokenIds) {
-            assertThat(caHost.send("DELETE", "/v1/acl/token/" + id, "").status()).isEqualTo(200);
+            assertThat(caHost.send("DELETE", "/v1/acl/token/" + id, "").status())
+                    .isEqualTo(200);
         }
         shellTokenIds.clear();
         List<Node> hosts = webHosts();
@@ -345,23 +320,19 @@ final class OperatedSite implements AutoCloseable {
 
     void awaitPassing(Node host, boolean isPassing) {
         eventually()
-                .untilAsserted(() ->
-                        assertThat(
-                                        cluster.node("s2")
-                                                .getJson("/v1/health/service/web?passing")
-                                                .valueStream()
-                                                .map(each -> each.at("/Node/Node").asText())
-                                                .anyMatch(names.get(host)::equals))
-                                .as("web passes on %s", names.get(host))
-                                .isEqualTo(isPassing));
+                .untilAsserted(() -> assertThat(cluster.node("s2")
+                                .getJson("/v1/health/service/web?passing")
+                                .valueStream()
+                                .map(each -> each.at("/Node/Node").asText())
+                                .anyMatch(names.get(host)::equals))
+                        .as("web passes on %s", names.get(host))
+                        .isEqualTo(isPassing));
     }
 
     /** Waits for two uploads, because one may have started earlier. */
     void uploadsContinue() throws IOException {
         long before = uploads();
-        eventually()
-                .untilAsserted(() ->
-                        assertThat(uploads()).as("uploads").isGreaterThanOrEqualTo(before + 2));
+        eventually().untilAsserted(() -> assertThat(uploads()).as("uploads").isGreaterThanOrEqualTo(before + 2));
     }
 
     private long uploads() throws IOException {
@@ -373,8 +344,8 @@ final class OperatedSite implements AutoCloseable {
     void awaitRemoved(Node node) {
         assertThat(node.agent().awaitExit(WAIT_TIMEOUT)).isZero();
         eventually()
-                .untilAsserted(() ->
-                        assertThat(caHost.getJson("/v1/catalog/nodes").findValuesAsText("Node"))
+                .untilAsserted(
+                        () -> assertThat(caHost.getJson("/v1/catalog/nodes").findValuesAsText("Node"))
                                 .doesNotContain(names.get(node)));
     }
 

@@ -17,8 +17,8 @@ import registry.it.Node;
 import registry.it.NodeLogs;
 
 /**
- * Follows the operating guides one after another on one {@link OperatedSite}, and verifies the site
- * after each. Every shell has only the permissions that its page names.
+ * Follows the operating guides one after another on one {@link OperatedSite}, and verifies the site after each. Every
+ * shell has only the permissions that its page names.
  */
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
@@ -65,8 +65,7 @@ final class OperatingGuidesIT {
             for (Node host : site.webHosts()) {
                 WebApplication application = site.application(host);
                 operator.fillIn("localhost:8080", application.address());
-                OperatedSite.writeScript(
-                        host, "deploy", operator.localize(host, deploy.block("#!/bin/sh")));
+                OperatedSite.writeScript(host, "deploy", operator.localize(host, deploy.block("#!/bin/sh")));
                 operator.onRestartWeb(node -> {
                     site.awaitPassing(node, false);
                     application.restarts++;
@@ -87,8 +86,7 @@ final class OperatingGuidesIT {
 
     private void drainNode() throws Exception {
         Node host = site.webHosts().getFirst();
-        try (var instance =
-                        operator.follow(MAINTENANCE, "Put a service instance into maintenance");
+        try (var instance = operator.follow(MAINTENANCE, "Put a service instance into maintenance");
                 var drain = operator.follow(MAINTENANCE, "Drain a node")) {
             site.useTokenFor(MAINTENANCE, "Maintenance of an instance", host);
             instance.run(host, "-enable");
@@ -98,8 +96,7 @@ final class OperatingGuidesIT {
             site.restart(host);
 
             site.useTokenFor(MAINTENANCE, "Listing", host);
-            assertThat(instance.run(host, "registry maint\n"))
-                    .contains("replacing a disk", "kernel upgrade");
+            assertThat(instance.run(host, "registry maint\n")).contains("replacing a disk", "kernel upgrade");
             site.useTokenFor(MAINTENANCE, "Maintenance of an instance", host);
             instance.run(host, "-disable");
             site.useTokenFor(MAINTENANCE, "Draining a node", host);
@@ -167,18 +164,16 @@ final class OperatingGuidesIT {
             }
 
             String leader = site.caHost.getJson("/v1/status/leader").asText();
-            Node first =
-                    site.servers().stream()
-                            .skip(1)
-                            .filter(node -> !leader.startsWith(node.address() + ":"))
-                            .findFirst()
-                            .orElseThrow();
+            Node first = site.servers().stream()
+                    .skip(1)
+                    .filter(node -> !leader.startsWith(node.address() + ":"))
+                    .findFirst()
+                    .orElseThrow();
             restartRevealsWrongCertificate(first, renew);
             String serverCommand = renew.block("cert create");
             for (Node node : site.nodes()) {
                 operator.useToken("");
-                site.installCertificate(
-                        node, node.isServer() ? serverCommand : "registry tls cert create -client");
+                site.installCertificate(node, node.isServer() ? serverCommand : "registry tls cert create -client");
                 renew.run(node, "systemctl reload");
                 if (node.equals(first)) {
                     site.restart(node);
@@ -195,19 +190,17 @@ final class OperatingGuidesIT {
         site.restart(site.webHosts().getFirst());
     }
 
-    private void restartRevealsWrongCertificate(Node server, GuideOperator.Procedure renew)
-            throws Exception {
+    private void restartRevealsWrongCertificate(Node server, GuideOperator.Procedure renew) throws Exception {
         site.installCertificate(server, "registry tls cert create -client");
         renew.run(server, "systemctl reload");
         awaitServers("Healthy: +true");
-        List<Node> peers = site.servers().stream().filter(node -> !node.equals(server)).toList();
+        List<Node> peers =
+                site.servers().stream().filter(node -> !node.equals(server)).toList();
         operator.sh(server, "systemctl restart registry");
         eventually()
-                .untilAsserted(() ->
-                        assertThat(peers.stream().flatMap(node -> node.agent().log().lines()))
-                                .anyMatch(line ->
-                                        line.contains("TLS handshake failed")
-                                                && line.contains(server.address())));
+                .untilAsserted(() -> assertThat(peers.stream()
+                                .flatMap(node -> node.agent().log().lines()))
+                        .anyMatch(line -> line.contains("TLS handshake failed") && line.contains(server.address())));
         awaitServers("Healthy: +false");
     }
 
@@ -219,9 +212,8 @@ final class OperatingGuidesIT {
         eventually()
                 .pollInterval(CLI_POLL_INTERVAL)
                 .pollInSameThread()
-                .untilAsserted(() ->
-                        assertThat(operator.trySh(shell, check).out())
-                                .containsPattern("(?m)^" + pattern));
+                .untilAsserted(
+                        () -> assertThat(operator.trySh(shell, check).out()).containsPattern("(?m)^" + pattern));
     }
 
     /** The first server saves the snapshots and has the only watch. Its name is used again. */
@@ -239,9 +231,8 @@ final class OperatingGuidesIT {
             eventually()
                     .pollInterval(CLI_POLL_INTERVAL)
                     .pollInSameThread()
-                    .untilAsserted(() ->
-                            assertThat(replace.run(source, "list-peers"))
-                                    .containsPattern(newHost.address() + ":8300 +\\w+ +true"));
+                    .untilAsserted(() -> assertThat(replace.run(source, "list-peers"))
+                            .containsPattern(newHost.address() + ":8300 +\\w+ +true"));
             for (Node node : site.nodes()) {
                 OperatedSite.editSetup(node, quoted(lost.address()), quoted(newHost.address()));
             }
@@ -263,8 +254,7 @@ final class OperatingGuidesIT {
     }
 
     /** Follows the steps that start a node with the configuration of {@code source}. */
-    private void addNode(GuideOperator.Procedure add, Node node, String name, Node source)
-            throws Exception {
+    private void addNode(GuideOperator.Procedure add, Node node, String name, Node source) throws Exception {
         operator.useToken("");
         operator.fillIn("ssh s2 tar -cC /etc", "tar -cC " + source.agent().directory() + "/etc");
         operator.fillIn("-xC /etc", "-xC etc");
@@ -272,11 +262,8 @@ final class OperatingGuidesIT {
         add.run(node, "tar ");
         assertThat(OperatedSite.configFile(node, "")).isDirectoryNotContaining("glob:**-key.pem");
         OperatedSite.editSetup(
-                node,
-                "bind_addr = " + quoted(source.address()),
-                "bind_addr = " + quoted(node.address()));
-        site.installCertificate(
-                node, "registry tls cert create " + (node.isServer() ? "-server" : "-client"));
+                node, "bind_addr = " + quoted(source.address()), "bind_addr = " + quoted(node.address()));
+        site.installCertificate(node, "registry tls cert create " + (node.isServer() ? "-server" : "-client"));
         add.run(node, "systemctl enable");
     }
 
@@ -286,7 +273,11 @@ final class OperatingGuidesIT {
 
     private void addAndTerminateAutoscaledHost() throws Exception {
         Node host = site.cluster.node("c3");
-        addNode(operator.follow(SERVERS, REPLACE), host, "web-3", site.webHosts().getLast());
+        addNode(
+                operator.follow(SERVERS, REPLACE),
+                host,
+                "web-3",
+                site.webHosts().getLast());
         host.agent().awaitReady();
 
         var autoscale = operator.follow(TOKENS, "Set up autoscaled hosts");
@@ -324,7 +315,6 @@ final class OperatingGuidesIT {
         last.isHealthy = true;
         // Any duplicate of the first message arrives before the recovery is announced.
         eventually().until(() -> site.alerts().size() > 1);
-        assertThat(site.alerts())
-                .containsExactly("[DOWN] web is down (dc1)", "[RESOLVED] web is down (dc1)");
+        assertThat(site.alerts()).containsExactly("[DOWN] web is down (dc1)", "[RESOLVED] web is down (dc1)");
     }
 }

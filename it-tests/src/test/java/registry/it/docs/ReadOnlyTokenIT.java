@@ -23,9 +23,9 @@ import registry.it.docs.OpenApi.Operation;
 import registry.testsupport.Waits;
 
 /**
- * Tests "What a read-only token reveals" in docs/concepts/security.md. The test gives an agent
- * every kind of credential, makes its checks, watches and uploads fail, and searches the response
- * of every read in the OpenAPI document, and the log.
+ * Tests "What a read-only token reveals" in docs/concepts/security.md. The test gives an agent every kind of
+ * credential, makes its checks, watches and uploads fail, and searches the response of every read in the OpenAPI
+ * document, and the log.
  */
 final class ReadOnlyTokenIT {
     /** The text that all planted tokens, passwords, headers and arguments contain. */
@@ -37,8 +37,7 @@ final class ReadOnlyTokenIT {
     private static final String SECOND_GOSSIP_KEY = MARKER + "BBBBBBBBBBBBBA==";
     private static final String ACCESSOR = "aaaaaaaa-0000-4000-8000-000000000000";
 
-    private static final String CONFIG =
-            """
+    private static final String CONFIG = """
             {"acl": {"enabled": true, "default_policy": "deny", "enable_token_persistence": true,
                      "tokens": {"initial_management": "$ROOT", "agent": "$ROOT", "dns": "$MARKER-dns",
                                 "config_file_service_registration": "$ROOT",
@@ -65,8 +64,7 @@ final class ReadOnlyTokenIT {
 
     private static final int FAILING_HANDLERS = 5;
 
-    private static final String CHECKS =
-            """
+    private static final String CHECKS = """
             [{"http": "http://u:$MARKER@127.0.0.1:1/", "interval": "1s", "status": "passing",
               "method": "POST", "body": "$MARKER", "header": {"Authorization": ["$MARKER"]}},
              {"http": "htp://u:$MARKER@127.0.0.1/", "interval": "1s"},
@@ -77,8 +75,7 @@ final class ReadOnlyTokenIT {
             """;
 
     /** The writes that store credentials, each with its method, path and body. */
-    private static final String WRITES =
-            """
+    private static final String WRITES = """
             PUT | /v1/acl/token | {"AccessorID": "$ACCESSOR", "SecretID": "$TOKEN", "ServiceIdentities": [{"ServiceName": "api"}]}
             PUT | /v1/agent/service/register?token=$TOKEN | {"Name": "api", "Checks": $CHECKS}
             PUT | /v1/agent/token/replication | {"Token": "$MARKER-changed"}
@@ -100,13 +97,12 @@ final class ReadOnlyTokenIT {
     @Test
     void responsesAndLogContainNoCredential(@TempDir Path directory) throws Exception {
         Certificates certificates = Certificates.in(directory);
-        AgentProcess.Builder setup =
-                AgentProcess.agent()
-                        .token(ROOT)
-                        .with("encrypt", GOSSIP_KEY)
-                        .with("ca_file", certificates.ca().toString())
-                        .with("cert_file", certificates.agent().toString())
-                        .with("key_file", certificates.agentKey().toString());
+        AgentProcess.Builder setup = AgentProcess.agent()
+                .token(ROOT)
+                .with("encrypt", GOSSIP_KEY)
+                .with("ca_file", certificates.ca().toString())
+                .with("cert_file", certificates.agent().toString())
+                .with("key_file", certificates.agentKey().toString());
         Json.mapper()
                 .readTree(expand(CONFIG))
                 .properties()
@@ -115,7 +111,9 @@ final class ReadOnlyTokenIT {
             for (String line : WRITES.lines().toList()) {
                 String[] parts = expand(line).split(" \\| ", 3);
                 var response = agent.send(parts[0], parts[1], parts[2]);
-                assertThat(response.status()).as("%s: %s", line, response.text()).isEqualTo(200);
+                assertThat(response.status())
+                        .as("%s: %s", line, response.text())
+                        .isEqualTo(200);
             }
             awaitFailures(agent);
 
@@ -125,19 +123,15 @@ final class ReadOnlyTokenIT {
             assertThat(visible.get("/v1/query/web/explain")).contains("hidden");
             visible.put("the log", agent.log());
 
-            List<String> secrets =
-                    List.of(
-                            MARKER,
-                            Base64.getEncoder()
-                                    .encodeToString(
-                                            ("u:" + MARKER).getBytes(StandardCharsets.UTF_8)),
-                            Files.readAllLines(certificates.agentKey()).get(2),
-                            Files.readString(agent.dataDir().resolve("acl-node-secret")).strip());
+            List<String> secrets = List.of(
+                    MARKER,
+                    Base64.getEncoder().encodeToString(("u:" + MARKER).getBytes(StandardCharsets.UTF_8)),
+                    Files.readAllLines(certificates.agentKey()).get(2),
+                    Files.readString(agent.dataDir().resolve("acl-node-secret")).strip());
             var leaks = new ArrayList<String>();
-            visible.forEach((source, text) ->
-                    text.lines()
-                            .filter(line -> secrets.stream().anyMatch(line::contains))
-                            .forEach(line -> leaks.add(source + ": " + line)));
+            visible.forEach((source, text) -> text.lines()
+                    .filter(line -> secrets.stream().anyMatch(line::contains))
+                    .forEach(line -> leaks.add(source + ": " + line)));
             assertThat(leaks).isEmpty();
         }
     }
@@ -156,8 +150,7 @@ final class ReadOnlyTokenIT {
                             "Watch errored: type=services",
                             "failed to fetch JWKS");
             assertThat(agent.get("/v1/health/summary").text())
-                    .contains(
-                            "Failed to register service denied", "notifications are not delivered");
+                    .contains("Failed to register service denied", "notifications are not delivered");
             for (String service : List.of("web", "api")) {
                 assertThat(agent.getJson("/v1/health/checks/" + service).findValuesAsText("Output"))
                         .hasSize(6)
@@ -168,12 +161,9 @@ final class ReadOnlyTokenIT {
 
     /** Returns the headers and the body of each response by its request target. */
     private static Map<String, String> readEverything(AgentProcess agent) throws Exception {
-        String reader =
-                agent.putJson(
-                                "/v1/acl/token",
-                                "{\"Policies\": [{\"Name\": \"builtin/global-read-only\"}]}")
-                        .path("SecretID")
-                        .asText();
+        String reader = agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"builtin/global-read-only\"}]}")
+                .path("SecretID")
+                .asText();
         var names = new ArrayList<>(List.of("web", "api", "any"));
         names.add(agent.getJson("/v1/agent/self").at("/Config/NodeName").asText());
         names.addAll(agent.getJson("/v1/acl/tokens").findValuesAsText("AccessorID"));
@@ -184,8 +174,7 @@ final class ReadOnlyTokenIT {
             // The monitor streams the log, which the test reads directly.
             if (operation.method().equals("GET") && !operation.path().endsWith("/monitor")) {
                 for (String query : queries(operation)) {
-                    names.forEach(name ->
-                            targets.add(operation.path().replaceAll("\\{\\w+}", name) + query));
+                    names.forEach(name -> targets.add(operation.path().replaceAll("\\{\\w+}", name) + query));
                 }
             }
         }
@@ -202,10 +191,9 @@ final class ReadOnlyTokenIT {
 
     /** Returns an empty query string, and one for each flag of the operation. */
     private static List<String> queries(Operation operation) {
-        Stream<String> flags =
-                operation.parameters().stream()
-                        .filter(ReadOnlyTokenIT::isFlag)
-                        .map(parameter -> "?" + parameter.path("name").asText() + "=true");
+        Stream<String> flags = operation.parameters().stream()
+                .filter(ReadOnlyTokenIT::isFlag)
+                .map(parameter -> "?" + parameter.path("name").asText() + "=true");
         return Stream.concat(Stream.of(""), flags).toList();
     }
 

@@ -23,10 +23,7 @@ import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;
 
-/**
- * Follows the procedures of the recovery guide. {@link BackupGuideIT} follows the one that restores
- * a backup.
- */
+/** Follows the procedures of the recovery guide. {@link BackupGuideIT} follows the one that restores a backup. */
 @ExtendWith(NodeLogs.class)
 final class RecoveryGuideIT {
     static final String ALL_LOST = "Recover from the loss of all servers";
@@ -131,10 +128,9 @@ final class RecoveryGuideIT {
             site.start(lost);
             write(lost, "early");
             GuideSite.put(lost, "/v1/kv/large", "x".repeat(100_000));
-            Path snapshot =
-                    eventually()
-                            .until(() -> internalSnapshot(lost), Optional::isPresent)
-                            .orElseThrow();
+            Path snapshot = eventually()
+                    .until(() -> internalSnapshot(lost), Optional::isPresent)
+                    .orElseThrow();
             write(lost, "recent");
             lost.kill();
             Files.delete(lost.agent().dataDir().resolve("db/CURRENT"));
@@ -168,10 +164,9 @@ final class RecoveryGuideIT {
             site.start(server);
 
             eventually()
-                    .until(() ->
-                            GuideSite.get(server, "/v1/health/service/web?passing")
-                                    .text()
-                                    .contains("\"c1\""));
+                    .until(() -> GuideSite.get(server, "/v1/health/service/web?passing")
+                            .text()
+                            .contains("\"c1\""));
             assertBatches(client);
             site.finishRecovery(server, 1);
         }
@@ -234,10 +229,8 @@ final class RecoveryGuideIT {
             // The leader lists a voter before the promotion is committed, but logs it afterward.
             for (Node server : majority) {
                 eventually()
-                        .untilAsserted(() ->
-                                assertThat(first.agent().log())
-                                        .containsPattern(
-                                                "change=AddVoter\\S+ node=" + server.name()));
+                        .untilAsserted(() -> assertThat(first.agent().log())
+                                .containsPattern("change=AddVoter\\S+ node=" + server.name()));
             }
             first.kill();
             write(majority.getFirst(), "kept");
@@ -300,8 +293,7 @@ final class RecoveryGuideIT {
     }
 
     /** Copies a stopped server's data directory, and returns the rest of that procedure. */
-    private static GuideOperator.Procedure copyDisk(GuideSite site, Node from, Node to)
-            throws Exception {
+    private static GuideOperator.Procedure copyDisk(GuideSite site, Node from, Node to) throws Exception {
         site.operator.fillIn(OLD_DISK, from.agent().dataDir());
         GuideOperator.Procedure move = site.operator.follow(RECOVERY_GUIDE, MOVE);
         move.run(to, "cp ");
@@ -309,8 +301,7 @@ final class RecoveryGuideIT {
     }
 
     /** Follows the first two steps of the recovery from the loss of all servers. */
-    private static void startEmptyCluster(GuideSite site, Node lost, Node rebuilt)
-            throws Exception {
+    private static void startEmptyCluster(GuideSite site, Node lost, Node rebuilt) throws Exception {
         GuideSite.replace(lost, rebuilt);
         rebuilt.agent().reconfigure("bootstrap_expect", 1);
         rebuilt.spawn();

@@ -12,9 +12,8 @@ import org.junit.jupiter.api.Test;
 import registry.it.Launcher;
 
 /**
- * Checks that the generated pages in {@code docs/reference} match their sources. With {@code
- * -Dregistry.updateReference=true}, which {@code make reference} sets, the test rewrites the pages
- * instead.
+ * Checks that the generated pages in {@code docs/reference} match their sources. With
+ * {@code -Dregistry.updateReference=true}, which {@code make reference} sets, the test rewrites the pages instead.
  */
 final class ReferenceIT {
     private static final Path REPOSITORY = Path.of("..");
@@ -34,8 +33,7 @@ final class ReferenceIT {
 
     @Test
     void haproxyConfigurationPageMatchesTheSchema() throws IOException {
-        assertCurrent(
-                "haproxy-configuration.md", new HaproxyConfigurationPage(REPOSITORY).render());
+        assertCurrent("haproxy-configuration.md", new HaproxyConfigurationPage(REPOSITORY).render());
     }
 
     @Test
@@ -59,17 +57,8 @@ final class ReferenceIT {
     private static String commandPage(String generatorClass) {
         String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
         String classPath = Launcher.home().resolve("lib") + "/*";
-        Launcher.Result result =
-                Launcher.run(
-                        List.of(
-                                java,
-                                "-XX:TieredStopAtLevel=1",
-                                "-cp",
-                                classPath,
-                                generatorClass,
-                                "markdown"),
-                        Map.of(),
-                        "");
+        Launcher.Result result = Launcher.run(
+                List.of(java, "-XX:TieredStopAtLevel=1", "-cp", classPath, generatorClass, "markdown"), Map.of(), "");
         assertThat(result.exit()).as(result.all()).isZero();
         return result.out();
     }

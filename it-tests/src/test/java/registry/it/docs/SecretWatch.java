@@ -27,8 +27,7 @@ import registry.common.client.RegistryClient;
 import registry.it.Node;
 
 /**
- * A local user without a token, who looks for secrets while an operator follows a guide. Closing
- * the watch fails if:
+ * A local user without a token, who looks for secrets while an operator follows a guide. Closing the watch fails if:
  *
  * <ul>
  *   <li>an agent has served the KV store, the tokens or a snapshot to an anonymous request;
@@ -54,11 +53,8 @@ final class SecretWatch implements AutoCloseable {
 
     SecretWatch(List<Node> nodes, String token, String value) {
         this.nodes = nodes;
-        this.secrets =
-                List.of(token, value, Base64.getEncoder().encodeToString(value.getBytes(UTF_8)));
-        var _ =
-                prober.scheduleWithFixedDelay(
-                        this::probe, 0, PROBE_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+        this.secrets = List.of(token, value, Base64.getEncoder().encodeToString(value.getBytes(UTF_8)));
+        var _ = prober.scheduleWithFixedDelay(this::probe, 0, PROBE_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     private void probe() {

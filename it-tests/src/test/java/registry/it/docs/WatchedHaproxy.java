@@ -16,8 +16,7 @@ import registry.it.Ports;
 
 /** An HAProxy whose backends a configured watch sets to the passing instances of {@code web}. */
 final class WatchedHaproxy implements AutoCloseable {
-    private static final String HANDLER =
-            """
+    private static final String HANDLER = """
             set -e
             cd "${0%/*}"
             result=$(cat)
@@ -47,22 +46,19 @@ final class WatchedHaproxy implements AutoCloseable {
         haproxy = new LoggedProcess(directory.resolve("log"));
         Path handler = Files.writeString(directory.resolve("handler"), HANDLER);
         Files.writeString(
-                directory.resolveSibling("etc/consul.d/watches.hcl"),
-                """
+                directory.resolveSibling("etc/consul.d/watches.hcl"), """
                 watches = [{
                   type = "service", service = "web", passingonly = true
                   token = "%s", args = ["sh", "%s", "%d"]
                 }]
-                """
-                        .formatted(GuideSite.TOKEN, handler, port));
+                """.formatted(GuideSite.TOKEN, handler, port));
     }
 
     /** Waits for the watch's first result, and starts HAProxy. */
     void start() throws IOException {
         eventually().until(() -> !history().isEmpty());
         haproxy.start(
-                new ProcessBuilder("haproxy", "-W", "-p", "pid", "-f", "haproxy.cfg")
-                        .directory(directory.toFile()));
+                new ProcessBuilder("haproxy", "-W", "-p", "pid", "-f", "haproxy.cfg").directory(directory.toFile()));
         awaitStatus(200);
     }
 
@@ -77,14 +73,13 @@ final class WatchedHaproxy implements AutoCloseable {
 
     void awaitStatus(int expected) {
         eventually()
-                .untilAsserted(
-                        () -> assertThat(status()).as(haproxy.logTail()).isEqualTo(expected));
+                .untilAsserted(() -> assertThat(status()).as(haproxy.logTail()).isEqualTo(expected));
     }
 
     /** Sends a request through HAProxy, and returns the status of the response. */
     int status() throws IOException {
-        var connection =
-                (HttpURLConnection) URI.create("http://127.0.0.1:" + port).toURL().openConnection();
+        var connection = (HttpURLConnection)
+                URI.create("http://127.0.0.1:" + port).toURL().openConnection();
         connection.setRequestProperty("Connection", "close");
         try {
             return connection.getResponseCode();

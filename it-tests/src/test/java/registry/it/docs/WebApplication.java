@@ -13,12 +13,10 @@ final class WebApplication implements AutoCloseable {
 
     WebApplication() throws IOException {
         server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-        server.createContext(
-                "/",
-                exchange -> {
-                    exchange.sendResponseHeaders(isHealthy ? 200 : 503, -1);
-                    exchange.close();
-                });
+        server.createContext("/", exchange -> {
+            exchange.sendResponseHeaders(isHealthy ? 200 : 503, -1);
+            exchange.close();
+        });
         server.start();
     }
 

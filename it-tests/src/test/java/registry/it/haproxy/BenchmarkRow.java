@@ -3,8 +3,8 @@ package registry.it.haproxy;
 import java.util.Locale;
 
 /**
- * The rows of the benchmark table. Each row has a label, and may have a unit and a target value.
- * For comparison, some rows also show the best result that other tools achieved.
+ * The rows of the benchmark table. Each row has a label, and may have a unit and a target value. For comparison, some
+ * rows also show the best result that other tools achieved.
  */
 enum BenchmarkRow {
     CHECK_OUT("check fails → removed from HAProxy, p99", "ms", "7–29", 100),
@@ -17,28 +17,15 @@ enum BenchmarkRow {
     NODE_200_FAILED("… failed requests", "", "0", 0),
     NODE_1000_OUT("kill -9 of agent and backend at 1,000 req/s → removed", "ms", "", 1000),
     NODE_1000_FAILED("… failed requests", "", "", 0),
-    FREEZE_200_OUT(
-            "frozen backend, registry check every 1 s, 200 req/s → removed",
-            "ms",
-            "1,400–1,600",
-            2500),
+    FREEZE_200_OUT("frozen backend, registry check every 1 s, 200 req/s → removed", "ms", "1,400–1,600", 2500),
     FREEZE_200_FAILED("… failed requests"),
-    FREEZE_1000_OUT(
-            "frozen backend, registry check every 1 s, 1,000 req/s → removed", "ms", "", 2500),
+    FREEZE_1000_OUT("frozen backend, registry check every 1 s, 1,000 req/s → removed", "ms", "", 2500),
     FREEZE_1000_FAILED("… failed requests"),
     FROZEN_NODE_OUT("frozen agent and backend at 200 req/s → removed", "ms", "1,400–1,600", 11_500),
     FROZEN_NODE_FAILED("… failed requests"),
-    FROZEN_TCP_OUT(
-            "frozen backend, registry check every 10 s, HAProxy TCP check → removed",
-            "ms",
-            "",
-            21_000),
+    FROZEN_TCP_OUT("frozen backend, registry check every 10 s, HAProxy TCP check → removed", "ms", "", 21_000),
     FROZEN_TCP_FAILED("… failed requests at 20 req/s"),
-    FROZEN_HTTP_OUT(
-            "frozen backend, registry check every 10 s, HAProxy HTTP check → removed",
-            "ms",
-            "",
-            11_500),
+    FROZEN_HTTP_OUT("frozen backend, registry check every 10 s, HAProxy HTTP check → removed", "ms", "", 11_500),
     FROZEN_HTTP_FAILED("… failed requests at 20 req/s"),
     REGISTER("register → HTTP check passed → first request", "ms", "30–60 without a check", 1000),
     DRAINED_FAILED("rolling replacement with draining: failed requests", "", "0", 0),
@@ -49,8 +36,7 @@ enum BenchmarkRow {
     FLAP_CPU("… CPU usage of registry-haproxy (one core = 100)", "%", "41 (whole host)", 5),
     FLAP_CONVERGENCE("… time to converge afterward", "ms", "", 1000),
     FLAP_FAILED("… failed requests", "", "", 0),
-    OUTAGE_FAILED(
-            "registry down for 15 s, registry-haproxy restarted: failed requests", "", "0", 0),
+    OUTAGE_FAILED("registry down for 15 s, registry-haproxy restarted: failed requests", "", "0", 0),
     OUTAGE_LOST("… backends lost", "", "0", 0),
     OUTAGE_CATCH_UP("… agent restarted → first request to a new instance", "ms", "20–30", 1000),
     EMPTY_KEEP("all instances critical, on_empty keep: failed requests", "", "not supported", 0),
@@ -61,8 +47,7 @@ enum BenchmarkRow {
     HOSTILE_FAILED("… failed requests", "", "", 0),
     HOSTILE_UNREPORTED("… not reported in status", "", "", 0),
     HOSTILE_REGISTER("… register → first request during the attack", "ms", "", 1000),
-    BURSTS_NOT_CONVERGED(
-            "20 bursts of configuration changes: bursts that did not converge", "", "15", 0),
+    BURSTS_NOT_CONVERGED("20 bursts of configuration changes: bursts that did not converge", "", "15", 0),
     BURSTS_FAILED("… failed requests", "", "0", 0),
     RESTART_ERRORS("HAProxy killed and restarted: errors in the first 60 requests", "", "", 0),
     RESTART_NO_REGISTRY_ERRORS("… with the registry down", "", "", 0),
@@ -82,10 +67,7 @@ enum BenchmarkRow {
     private final String bestKnown;
     private final double target;
 
-    /**
-     * Creates a row that reports a count, such as a number of failed requests, and has no target
-     * value.
-     */
+    /** Creates a row that reports a count, such as a number of failed requests, and has no target value. */
     BenchmarkRow(String label) {
         this(label, "", "", Double.POSITIVE_INFINITY);
     }
@@ -105,10 +87,7 @@ enum BenchmarkRow {
         return bestKnown;
     }
 
-    /**
-     * Returns whether the row is a count. For a count, the table shows the worst run instead of the
-     * median.
-     */
+    /** Returns whether the row is a count. For a count, the table shows the worst run instead of the median. */
     boolean isCount() {
         return unit.isEmpty();
     }

@@ -16,10 +16,7 @@ final class BenchmarkTable {
     @Override
     public String toString() {
         List<String[]> lines = new ArrayList<>();
-        lines.add(
-                new String[] {
-                    "measurement", "result", "worst", "runs", "best known", "target", "met"
-                });
+        lines.add(new String[] {"measurement", "result", "worst", "runs", "best known", "target", "met"});
         results.forEach((row, runs) -> lines.add(cells(row, runs)));
         int columns = lines.getFirst().length;
         var widths = new int[columns];
@@ -33,7 +30,9 @@ final class BenchmarkTable {
             for (int i = 0; i < columns; i++) {
                 String cell = lines.get(n)[i];
                 String padding = " ".repeat(widths[i] - cell.length());
-                text.append("| ").append(i == 0 ? cell + padding : padding + cell).append(' ');
+                text.append("| ")
+                        .append(i == 0 ? cell + padding : padding + cell)
+                        .append(' ');
             }
             text.append("|\n");
             if (n == 0) {

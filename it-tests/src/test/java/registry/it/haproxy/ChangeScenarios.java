@@ -12,9 +12,8 @@ import registry.it.Ports;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
 
 /**
- * Scenarios that change the registered instances under load: deployments, a flapping check, a
- * registry outage and the loss of all instances. Each scenario leaves three backends serving
- * traffic.
+ * Scenarios that change the registered instances under load: deployments, a flapping check, a registry outage and the
+ * loss of all instances. Each scenario leaves three backends serving traffic.
  */
 record ChangeScenarios(HaproxyEnvironment site) {
     /**
@@ -30,10 +29,7 @@ record ChangeScenarios(HaproxyEnvironment site) {
         }
     }
 
-    /**
-     * Returns the milliseconds from registering a new instance until it has served its first
-     * request.
-     */
+    /** Returns the milliseconds from registering a new instance until it has served its first request. */
     double registerToFirstRequest(int rate) {
         try (var load = new LoadGenerator(site.frontendPort(), rate)) {
             load.runFor(Duration.ofMillis(500));
@@ -50,18 +46,15 @@ record ChangeScenarios(HaproxyEnvironment site) {
             site.register(newInstance);
             double millis = millisToFirstResponse(load, newInstance, startNanos);
             site.deregister(newInstance);
-            HaproxyEnvironment.await(() ->
-                    !site.haproxy()
-                            .servingPorts(HaproxyEnvironment.WEB)
-                            .contains(newInstance.port()));
+            HaproxyEnvironment.await(
+                    () -> !site.haproxy().servingPorts(HaproxyEnvironment.WEB).contains(newInstance.port()));
             return millis;
         } finally {
             newInstance.process().destroyForcibly();
         }
     }
 
-    private static double millisToFirstResponse(
-            LoadGenerator load, Instance instance, long startNanos) {
+    private static double millisToFirstResponse(LoadGenerator load, Instance instance, long startNanos) {
         HaproxyEnvironment.await(
                 () -> load.firstResponseWith(instance.id(), startNanos).isPresent());
         OptionalLong first = load.firstResponseWith(instance.id(), startNanos);
@@ -71,8 +64,8 @@ record ChangeScenarios(HaproxyEnvironment site) {
     /**
      * Replaces all backends one at a time.
      *
-     * @param drained whether each old backend is deregistered and drained before it is stopped,
-     *     instead of being killed while it serves traffic
+     * @param drained whether each old backend is deregistered and drained before it is stopped, instead of being killed
+     *     while it serves traffic
      */
     Outcome replaceAll(int rate, boolean drained) {
         int before = site.reloadCount();
@@ -85,8 +78,7 @@ record ChangeScenarios(HaproxyEnvironment site) {
                 if (drained) {
                     site.deregister(old);
                     site.awaitServing();
-                    HaproxyEnvironment.await(() ->
-                            site.haproxy().connections(HaproxyEnvironment.WEB, old.port()) == 0);
+                    HaproxyEnvironment.await(() -> site.haproxy().connections(HaproxyEnvironment.WEB, old.port()) == 0);
                     old.process().destroy();
                 } else {
                     HaproxyEnvironment.kill(old.process());
@@ -104,15 +96,14 @@ record ChangeScenarios(HaproxyEnvironment site) {
      * The cost of a flapping check.
      *
      * @param cpuPercent the CPU usage of {@code registry-haproxy}, in percent of one core
-     * @param convergenceMillis the time for a status change to reach HAProxy after the flapping has
-     *     stopped
+     * @param convergenceMillis the time for a status change to reach HAProxy after the flapping has stopped
      */
     record FlapResult(Outcome outcome, double cpuPercent, double convergenceMillis, int changes) {}
 
     /**
-     * Toggles the check of one instance between critical and passing {@code hertz} times per second
-     * for the given time. Afterward, the method measures how long one change to critical and one
-     * change to passing take to reach HAProxy. The result reports the longer of these two delays.
+     * Toggles the check of one instance between critical and passing {@code hertz} times per second for the given time.
+     * Afterward, the method measures how long one change to critical and one change to passing take to reach HAProxy.
+     * The result reports the longer of these two delays.
      */
     FlapResult flap(int rate, int hertz, Duration time) {
         Instance victim = site.instances().get(1);
@@ -123,38 +114,27 @@ record ChangeScenarios(HaproxyEnvironment site) {
             load.runFor(Duration.ofMillis(500));
             Duration cpuBefore = site.registryHaproxyStats().cpu();
             long startNanos = System.nanoTime();
-            var _ =
-                    scheduler.scheduleAtFixedRate(
-                            () ->
-                                    site.updateCheck(
-                                            victim,
-                                            flips.getAndIncrement() % 2 == 0 ? "fail" : "pass"),
-                            0,
-                            1_000_000 / hertz,
-                            TimeUnit.MICROSECONDS);
+            var _ = scheduler.scheduleAtFixedRate(
+                    () -> site.updateCheck(victim, flips.getAndIncrement() % 2 == 0 ? "fail" : "pass"),
+                    0,
+                    1_000_000 / hertz,
+                    TimeUnit.MICROSECONDS);
             load.runFor(time);
             scheduler.shutdown();
             if (!scheduler.awaitTermination(WAIT_SECONDS, TimeUnit.SECONDS)) {
-                throw new IllegalStateException(
-                        "timed out waiting for the registry to accept the check updates");
+                throw new IllegalStateException("timed out waiting for the registry to accept the check updates");
             }
             double seconds = Measurements.millisSince(startNanos) / 1e3;
-            double cpu =
-                    site.registryHaproxyStats().cpu().minus(cpuBefore).toMillis() / 10.0 / seconds;
+            double cpu = site.registryHaproxyStats().cpu().minus(cpuBefore).toMillis() / 10.0 / seconds;
             long last = System.nanoTime();
             site.updateCheck(victim, "fail");
             double convergenceMillis = site.millisUntil(victim.port(), false, last);
             last = System.nanoTime();
             site.updateCheck(victim, "pass");
-            convergenceMillis =
-                    Math.max(convergenceMillis, site.millisUntil(victim.port(), true, last));
+            convergenceMillis = Math.max(convergenceMillis, site.millisUntil(victim.port(), true, last));
             site.awaitServing();
             load.stop();
-            return new FlapResult(
-                    Outcome.of(load, site.reloadCount() - before),
-                    cpu,
-                    convergenceMillis,
-                    flips.get());
+            return new FlapResult(Outcome.of(load, site.reloadCount() - before), cpu, convergenceMillis, flips.get());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IllegalStateException("interrupted", e);
@@ -164,14 +144,14 @@ record ChangeScenarios(HaproxyEnvironment site) {
     /**
      * The result of a registry outage.
      *
-     * @param catchUpMillis the time from when the restarted agent is ready until a newly registered
-     *     instance has served its first request
+     * @param catchUpMillis the time from when the restarted agent is ready until a newly registered instance has served
+     *     its first request
      */
     record OutageResult(Outcome outcome, int served, double catchUpMillis) {}
 
     /**
-     * Kills the only agent and restarts it after {@code time}. During the outage, {@code
-     * registry-haproxy} is also killed and restarted.
+     * Kills the only agent and restarts it after {@code time}. During the outage, {@code registry-haproxy} is also
+     * killed and restarted.
      */
     OutageResult registryOutage(int rate, Duration time) {
         int before = site.reloadCount();
@@ -192,24 +172,21 @@ record ChangeScenarios(HaproxyEnvironment site) {
             site.deregister(newInstance);
             site.awaitServing();
             load.stop();
-            return new OutageResult(
-                    Outcome.of(load, site.reloadCount() - before), served, catchUpMillis);
+            return new OutageResult(Outcome.of(load, site.reloadCount() - before), served, catchUpMillis);
         } finally {
             newInstance.process().destroyForcibly();
         }
     }
 
     /**
-     * The result of {@code failAllInstances}, which compares the {@code on_empty} policies while
-     * all instances are critical.
+     * The result of {@code failAllInstances}, which compares the {@code on_empty} policies while all instances are
+     * critical.
      *
      * @param keepFailed the number of requests that failed with the {@code keep} policy
-     * @param dropMillis the time from failing the checks until requests started to fail with the
-     *     {@code drop} policy
-     * @param afterMillis the time from failing the checks until requests started to fail with the
-     *     {@code after} policy
-     * @param recoveredMillis the time until requests succeeded again with both {@code drop} and
-     *     {@code after}, measured from when the checks were set back to passing
+     * @param dropMillis the time from failing the checks until requests started to fail with the {@code drop} policy
+     * @param afterMillis the time from failing the checks until requests started to fail with the {@code after} policy
+     * @param recoveredMillis the time until requests succeeded again with both {@code drop} and {@code after}, measured
+     *     from when the checks were set back to passing
      */
     record EmptyServiceResult(
             int keepFailed,
@@ -221,22 +198,18 @@ record ChangeScenarios(HaproxyEnvironment site) {
             int reloads) {}
 
     /**
-     * Makes all instances critical and then passing again. The service is configured three times,
-     * once with each {@code on_empty} policy, and each copy receives its own load.
+     * Makes all instances critical and then passing again. The service is configured three times, once with each
+     * {@code on_empty} policy, and each copy receives its own load.
      */
     EmptyServiceResult failAllInstances(int rate, Duration after) {
         int[] ports = Ports.free(2);
         // After these services are removed, registry-haproxy reloads HAProxy when their drain time
         // ends. A long drain time keeps that reload out of the reload count of a later scenario.
         String sharedLines = "service: web\ncheck: {path: /}\ndrain: 10m\n";
-        site.applyServices(
-                site.webService("")
-                        + HaproxyEnvironment.serviceEntry(
-                                "dropping", ports[0], sharedLines + "on_empty: drop")
-                        + HaproxyEnvironment.serviceEntry(
-                                "waiting",
-                                ports[1],
-                                sharedLines + "on_empty: {after: " + after.toMillis() + "ms}"));
+        site.applyServices(site.webService("")
+                + HaproxyEnvironment.serviceEntry("dropping", ports[0], sharedLines + "on_empty: drop")
+                + HaproxyEnvironment.serviceEntry(
+                        "waiting", ports[1], sharedLines + "on_empty: {after: " + after.toMillis() + "ms}"));
         // If the registry responds slowly, HAProxy loads the new backends without any servers.
         for (String backend : List.of("dropping", "waiting")) {
             HaproxyEnvironment.await(() -> !site.haproxy().servingPorts(backend).isEmpty());
@@ -249,28 +222,21 @@ record ChangeScenarios(HaproxyEnvironment site) {
             keep.runFor(Duration.ofSeconds(1));
             if (drop.failed() + delayedDrop.failed() > 0) {
                 throw new IllegalStateException(
-                        "requests failed before the scenario started: "
-                                + drop.failures()
-                                + delayedDrop.failures());
+                        "requests failed before the scenario started: " + drop.failures() + delayedDrop.failures());
             }
             long failedAt = System.nanoTime();
             all.forEach(instance -> site.updateCheck(instance, "fail"));
-            HaproxyEnvironment.await(() ->
-                    firstFailure(drop, failedAt) > 0 && firstFailure(delayedDrop, failedAt) > 0);
+            HaproxyEnvironment.await(() -> firstFailure(drop, failedAt) > 0 && firstFailure(delayedDrop, failedAt) > 0);
             double dropMillis = (firstFailure(drop, failedAt) - failedAt) / 1e6;
             double afterMillis = (firstFailure(delayedDrop, failedAt) - failedAt) / 1e6;
             int kept = site.haproxy().servingPorts(HaproxyEnvironment.WEB).size();
             keep.runFor(Duration.ofMillis(500));
             long recoveredAt = System.nanoTime();
             all.forEach(instance -> site.updateCheck(instance, "pass"));
-            HaproxyEnvironment.await(() ->
-                    firstSuccess(drop, recoveredAt) > 0
-                            && firstSuccess(delayedDrop, recoveredAt) > 0);
+            HaproxyEnvironment.await(
+                    () -> firstSuccess(drop, recoveredAt) > 0 && firstSuccess(delayedDrop, recoveredAt) > 0);
             double recovered =
-                    (Math.max(
-                                            firstSuccess(drop, recoveredAt),
-                                            firstSuccess(delayedDrop, recoveredAt))
-                                    - recoveredAt)
+                    (Math.max(firstSuccess(drop, recoveredAt), firstSuccess(delayedDrop, recoveredAt)) - recoveredAt)
                             / 1e6;
             site.awaitServing();
             keep.stop();
@@ -296,8 +262,8 @@ record ChangeScenarios(HaproxyEnvironment site) {
     }
 
     /**
-     * Returns the earliest completion time of the successful requests that were scheduled after
-     * {@code since}, or 0 if there is no such request.
+     * Returns the earliest completion time of the successful requests that were scheduled after {@code since}, or 0 if
+     * there is no such request.
      */
     private static long firstSuccess(LoadGenerator load, long since) {
         return load.samples().stream()

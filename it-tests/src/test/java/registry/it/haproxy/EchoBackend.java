@@ -21,9 +21,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * A service instance that replies with its own name. It responds to HTTP requests, to WebSocket
- * messages, and to the line {@code ping} on a plain TCP connection. A request for the path {@code
- * /delay/N} gets its response after N milliseconds.
+ * A service instance that replies with its own name. It responds to HTTP requests, to WebSocket messages, and to the
+ * line {@code ping} on a plain TCP connection. A request for the path {@code /delay/N} gets its response after N
+ * milliseconds.
  */
 final class EchoBackend implements AutoCloseable {
     private static final String WEBSOCKET_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -86,15 +86,12 @@ final class EchoBackend implements AutoCloseable {
             if (path.startsWith("/delay/")) {
                 Thread.sleep(Long.parseLong(path.substring("/delay/".length())));
             }
-            out.write(
-                    "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s"
-                            .formatted(name.length(), name)
-                            .getBytes(US_ASCII));
+            out.write("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s"
+                    .formatted(name.length(), name)
+                    .getBytes(US_ASCII));
             return;
         }
-        byte[] hash =
-                MessageDigest.getInstance("SHA-1")
-                        .digest((key + WEBSOCKET_GUID).getBytes(US_ASCII));
+        byte[] hash = MessageDigest.getInstance("SHA-1").digest((key + WEBSOCKET_GUID).getBytes(US_ASCII));
         out.write(
                 "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: upgrade\r\nSec-WebSocket-Accept: %s\r\n\r\n"
                         .formatted(Base64.getEncoder().encodeToString(hash))

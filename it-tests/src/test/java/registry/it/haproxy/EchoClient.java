@@ -12,8 +12,8 @@ import java.nio.ByteBuffer;
 import java.util.Map;
 
 /**
- * One connection to an {@link EchoBackend} through HAProxy. Unlike the JDK's clients it never
- * retries, so the test sees every failure.
+ * One connection to an {@link EchoBackend} through HAProxy. Unlike the JDK's clients it never retries, so the test sees
+ * every failure.
  */
 final class EchoClient implements AutoCloseable {
     /** A masked text frame without payload (RFC 6455, section 5.2). */
@@ -45,10 +45,7 @@ final class EchoClient implements AutoCloseable {
         }
     }
 
-    /**
-     * Signals that the server did not process an HTTP/2 stream, so a retry is safe (RFC 9113,
-     * section 8.7).
-     */
+    /** Signals that the server did not process an HTTP/2 stream, so a retry is safe (RFC 9113, section 8.7). */
     static final class StreamRefusedException extends IOException {
         StreamRefusedException() {
             super("stream refused");
@@ -72,8 +69,8 @@ final class EchoClient implements AutoCloseable {
     }
 
     /**
-     * Returns whether the connection can be used for another request. The result is false once the
-     * server has sent {@code Connection: close} or a GOAWAY frame.
+     * Returns whether the connection can be used for another request. The result is false once the server has sent
+     * {@code Connection: close} or a GOAWAY frame.
      */
     boolean isReusable() {
         return reusable;
@@ -85,8 +82,7 @@ final class EchoClient implements AutoCloseable {
     }
 
     /**
-     * Sends one message and returns the name of the instance that responded. The method and path
-     * apply only to HTTP.
+     * Sends one message and returns the name of the instance that responded. The method and path apply only to HTTP.
      */
     String send(String method, String path) throws IOException {
         sent++;
@@ -102,9 +98,7 @@ final class EchoClient implements AutoCloseable {
     }
 
     private String sendHttp1(String method, String path) throws IOException {
-        write(
-                "%s %s HTTP/1.1\r\nHost: %s\r\nContent-Length: 0\r\n\r\n"
-                        .formatted(method, path, host));
+        write("%s %s HTTP/1.1\r\nHost: %s\r\nContent-Length: 0\r\n\r\n".formatted(method, path, host));
         Map<String, String> headers = readResponse(200);
         reusable = !"close".equals(headers.get("connection"));
         return new String(read(Integer.parseInt(headers.get("content-length"))), US_ASCII);
@@ -112,11 +106,10 @@ final class EchoClient implements AutoCloseable {
 
     private String sendWebSocket() throws IOException {
         if (sent == 1) {
-            write(
-                    "GET / HTTP/1.1\r\nHost: "
-                            + host
-                            + "\r\nConnection: upgrade\r\nUpgrade: websocket\r\n"
-                            + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n");
+            write("GET / HTTP/1.1\r\nHost: "
+                    + host
+                    + "\r\nConnection: upgrade\r\nUpgrade: websocket\r\n"
+                    + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n");
             readResponse(101);
         }
         socket.getOutputStream().write(EMPTY_WEBSOCKET_FRAME);
@@ -135,7 +128,8 @@ final class EchoClient implements AutoCloseable {
         if (sent == 1) {
             write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
             writeFrame(SETTINGS, 0, 0, new byte[0]);
-            writeFrame(WINDOW_UPDATE, 0, 0, ByteBuffer.allocate(4).putInt(1 << 30).array());
+            writeFrame(
+                    WINDOW_UPDATE, 0, 0, ByteBuffer.allocate(4).putInt(1 << 30).array());
         }
         var headers = new ByteArrayOutputStream();
         Map.of(":method", method, ":scheme", "http", ":authority", host, ":path", path)
@@ -153,9 +147,9 @@ final class EchoClient implements AutoCloseable {
     }
 
     /**
-     * Reads the response body of an HTTP/2 stream. This client does not decode headers and
-     * therefore cannot see the status code. Instead, it treats a body that is empty, starts with an
-     * HTML tag or contains a line break as an HAProxy error page, and throws an exception.
+     * Reads the response body of an HTTP/2 stream. This client does not decode headers and therefore cannot see the
+     * status code. Instead, it treats a body that is empty, starts with an HTML tag or contains a line break as an
+     * HAProxy error page, and throws an exception.
      */
     private String readHttp2Body(int stream) throws IOException {
         var body = new StringBuilder();
@@ -174,15 +168,13 @@ final class EchoClient implements AutoCloseable {
                 }
             } else if (type == RST_STREAM && isRequestStream) {
                 int code = payload.getInt();
-                throw code == REFUSED_STREAM
-                        ? new StreamRefusedException()
-                        : new IOException("RST_STREAM " + code);
+                throw code == REFUSED_STREAM ? new StreamRefusedException() : new IOException("RST_STREAM " + code);
             } else if ((type == DATA || type == HEADERS) && isRequestStream) {
                 body.append(type == DATA ? US_ASCII.decode(payload) : "");
                 if ((flags & END_STREAM) != 0) {
                     if (body.isEmpty() || body.charAt(0) == '<' || body.indexOf("\n") >= 0) {
-                        throw new IOException(
-                                "error page: " + body.toString().lines().findFirst().orElse(""));
+                        throw new IOException("error page: "
+                                + body.toString().lines().findFirst().orElse(""));
                     }
                     return body.toString();
                 }
@@ -192,7 +184,10 @@ final class EchoClient implements AutoCloseable {
 
     private void writeFrame(int type, int flags, int stream, byte[] payload) {
         ByteBuffer frame = ByteBuffer.allocate(9 + payload.length);
-        frame.putInt(payload.length << 8 | type).put((byte) flags).putInt(stream).put(payload);
+        frame.putInt(payload.length << 8 | type)
+                .put((byte) flags)
+                .putInt(stream)
+                .put(payload);
         try {
             socket.getOutputStream().write(frame.array());
         } catch (IOException e) {

@@ -8,8 +8,8 @@ import registry.it.AgentProcess;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
 
 /**
- * Scenarios that kill or freeze backends and agents under load and measure the effect on requests.
- * Each scenario restores the environment afterward.
+ * Scenarios that kill or freeze backends and agents under load and measure the effect on requests. Each scenario
+ * restores the environment afterward.
  */
 record FaultScenarios(HaproxyEnvironment site) {
     private static final Duration LOAD_BEFORE_FAULT = Duration.ofMillis(500);
@@ -18,15 +18,9 @@ record FaultScenarios(HaproxyEnvironment site) {
     /**
      * The effect of a fault on requests.
      *
-     * @param removalMillis the time from the fault until HAProxy stops sending requests to the
-     *     affected instance
+     * @param removalMillis the time from the fault until HAProxy stops sending requests to the affected instance
      */
-    record Outcome(
-            double removalMillis,
-            int failed,
-            Map<String, Long> failures,
-            int sent,
-            String latencies) {
+    record Outcome(double removalMillis, int failed, Map<String, Long> failures, int sent, String latencies) {
         @Override
         public String toString() {
             return "removed after %.0f ms, %d of %d requests failed %s, %s"
@@ -36,11 +30,7 @@ record FaultScenarios(HaproxyEnvironment site) {
 
     Outcome killBackend(int rate) {
         Instance victim = site.instances().get(1);
-        return measureFault(
-                rate,
-                victim,
-                () -> HaproxyEnvironment.kill(victim.process()),
-                () -> site.restart(victim));
+        return measureFault(rate, victim, () -> HaproxyEnvironment.kill(victim.process()), () -> site.restart(victim));
     }
 
     Outcome freezeBackend(int rate) {
@@ -52,10 +42,7 @@ record FaultScenarios(HaproxyEnvironment site) {
                 () -> HaproxyEnvironment.signal(victim.process(), "CONT"));
     }
 
-    /**
-     * Kills a backend together with the first agent, which is the one that {@code registry-haproxy}
-     * queries.
-     */
+    /** Kills a backend together with the first agent, which is the one that {@code registry-haproxy} queries. */
     Outcome killNode(int rate) {
         Instance victim = site.instances().get(1);
         AgentProcess agent = site.agent();
@@ -88,8 +75,7 @@ record FaultScenarios(HaproxyEnvironment site) {
                 });
     }
 
-    private Outcome measureFault(
-            int rate, Instance victim, Runnable injectFault, Runnable removeFault) {
+    private Outcome measureFault(int rate, Instance victim, Runnable injectFault, Runnable removeFault) {
         try (var load = new LoadGenerator(site.frontendPort(), rate)) {
             load.runFor(LOAD_BEFORE_FAULT);
             long startNanos = System.nanoTime();
@@ -103,10 +89,7 @@ record FaultScenarios(HaproxyEnvironment site) {
                     load.failures(),
                     load.sent(),
                     "p50 %.1f p99 %.1f max %.0f ms"
-                            .formatted(
-                                    load.latencyMillis(0.5),
-                                    load.latencyMillis(0.99),
-                                    load.latencyMillis(1)));
+                            .formatted(load.latencyMillis(0.5), load.latencyMillis(0.99), load.latencyMillis(1)));
         } finally {
             removeFault.run();
             site.awaitServing();
@@ -116,10 +99,8 @@ record FaultScenarios(HaproxyEnvironment site) {
     /**
      * The result of repeatedly setting checks to critical and back to passing.
      *
-     * @param removalMillis the times from reporting a critical status until HAProxy has removed the
-     *     instance
-     * @param restoreMillis the times from reporting a passing status until HAProxy has restored the
-     *     instance
+     * @param removalMillis the times from reporting a critical status until HAProxy has removed the instance
+     * @param restoreMillis the times from reporting a passing status until HAProxy has restored the instance
      * @param failed the number of failed requests
      */
     record CheckResult(List<Double> removalMillis, List<Double> restoreMillis, int failed) {}

@@ -32,8 +32,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
- * Verifies that one client cannot starve other clients by overloading an agent. The flooding client
- * repeats these requests concurrently:
+ * Verifies that one client cannot starve other clients by overloading an agent. The flooding client repeats these
+ * requests concurrently:
  *
  * <ul>
  *   <li>30 recursive KV reads that return 10 MB each;
@@ -41,8 +41,8 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  *   <li>400 uploads that never send the last byte of their body.
  * </ul>
  *
- * <p>Every request from another IP address must succeed. {@code registry-haproxy} must keep
- * receiving updates, although it has the same IP address as the flooding client.
+ * <p>Every request from another IP address must succeed. {@code registry-haproxy} must keep receiving updates, although
+ * it has the same IP address as the flooding client.
  */
 @Tag("soak")
 @ResourceLock("load")
@@ -52,15 +52,19 @@ final class FloodIT {
     private static final long RETRY_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /**
-     * The number of KV entries that the flooding client reads. Each entry has a 400 KB value, which
-     * takes about 530 KB in a JSON response.
+     * The number of KV entries that the flooding client reads. Each entry has a 400 KB value, which takes about 530 KB
+     * in a JSON response.
      */
     private static final int KEY_COUNT = 20;
 
     private static final int BODY_BYTES = 2 << 20;
 
-    @TempDir private Path tempDir;
-    @AutoClose private HaproxyEnvironment site;
+    @TempDir
+    private Path tempDir;
+
+    @AutoClose
+    private HaproxyEnvironment site;
+
     private final Set<Socket> openSockets = ConcurrentHashMap.newKeySet();
     private volatile boolean stopped;
     private long maxLatencyMillis;
@@ -73,10 +77,9 @@ final class FloodIT {
     @Test
     void floodFromOneClientDoesNotStarveOthers() throws Exception {
         try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
-                HttpClient otherClient =
-                        HttpClient.newBuilder()
-                                .localAddress(InetAddress.ofLiteral("127.0.0.2"))
-                                .build()) {
+                HttpClient otherClient = HttpClient.newBuilder()
+                        .localAddress(InetAddress.ofLiteral("127.0.0.2"))
+                        .build()) {
             byte[] value = new byte[400_000];
             new Random(1).nextBytes(value);
             for (int n = 0; n < KEY_COUNT; n++) {
@@ -92,11 +95,8 @@ final class FloodIT {
                 threads.execute(() -> sendRepeatedly("GET /v1/kv/tree/?recurse", "", 0));
             }
             for (int n = 0; n < 400; n++) {
-                threads.execute(() ->
-                        sendRepeatedly(
-                                "PUT /v1/agent/service/register",
-                                contentLengthHeader,
-                                BODY_BYTES - 1));
+                threads.execute(
+                        () -> sendRepeatedly("PUT /v1/agent/service/register", contentLengthHeader, BODY_BYTES - 1));
             }
             Future<List<Integer>> statuses = threads.submit(() -> sendUntilStopped(otherClient));
             try {
@@ -117,10 +117,9 @@ final class FloodIT {
 
     /** Sends a request repeatedly until the test ends, with a pause after each attempt. */
     private void sendRepeatedly(String target, String header, int length) {
-        byte[] requestHeader =
-                "%s HTTP/1.1\r\nHost: x\r\nConnection: close\r\n%s\r\n"
-                        .formatted(target, header)
-                        .getBytes(US_ASCII);
+        byte[] requestHeader = "%s HTTP/1.1\r\nHost: x\r\nConnection: close\r\n%s\r\n"
+                .formatted(target, header)
+                .getBytes(US_ASCII);
         while (!stopped) {
             try (var socket =
                     new Socket(InetAddress.getLoopbackAddress(), site.agent().httpPort())) {
@@ -146,8 +145,7 @@ final class FloodIT {
             statuses.add(sendKvRequest(client, "tree/?recurse", null));
         }
         System.out.printf(
-                "flood: %d responses to the other client, max latency %d ms%n",
-                statuses.size(), maxLatencyMillis);
+                "flood: %d responses to the other client, max latency %d ms%n", statuses.size(), maxLatencyMillis);
         return statuses;
     }
 

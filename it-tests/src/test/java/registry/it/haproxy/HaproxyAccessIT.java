@@ -26,79 +26,65 @@ final class HaproxyAccessIT {
     private static final String SERVICE_READ_RULE = "service_prefix \"\" { policy = \"read\" }";
     private static final String NODE_READ_RULE = "node_prefix \"\" { policy = \"read\" }";
 
-    @TempDir private Path tempDir;
+    @TempDir
+    private Path tempDir;
 
     @Test
     void keepsServingWhenTokenLacksPermissions() throws Exception {
-        AgentProcess agent =
-                AgentProcess.agent()
-                        .with("node_name", NODE)
-                        .denyByDefault("initial_management", MANAGEMENT_TOKEN)
-                        .start();
+        AgentProcess agent = AgentProcess.agent()
+                .with("node_name", NODE)
+                .denyByDefault("initial_management", MANAGEMENT_TOKEN)
+                .start();
         setPolicyRules(agent, SERVICE_READ_RULE + NODE_READ_RULE);
         agent.put(
                 "/v1/acl/token",
-                Json.write(
-                        Map.of(
-                                "AccessorID",
-                                ACCESSOR_ID,
-                                "SecretID",
-                                READER_TOKEN,
-                                "Policies",
-                                List.of(Map.of("Name", "reader")))));
-        try (HaproxyEnvironment site =
-                        HaproxyEnvironment.start(
-                                tempDir,
-                                List.of(agent),
-                                HaproxyEnvironment.BACKENDS,
-                                Duration.ofSeconds(4),
-                                READER_TOKEN);
+                Json.write(Map.of(
+                        "AccessorID",
+                        ACCESSOR_ID,
+                        "SecretID",
+                        READER_TOKEN,
+                        "Policies",
+                        List.of(Map.of("Name", "reader")))));
+        try (HaproxyEnvironment site = HaproxyEnvironment.start(
+                        tempDir, List.of(agent), HaproxyEnvironment.BACKENDS, Duration.ofSeconds(4), READER_TOKEN);
                 var load = new LoadGenerator(site.frontendPort(), 100)) {
             for (String remainingRules : List.of(SERVICE_READ_RULE, "")) {
                 setPolicyRules(agent, remainingRules);
-                HaproxyEnvironment.await(
-                        () -> site.report().contains("token lacks read permission"));
+                HaproxyEnvironment.await(() -> site.report().contains("token lacks read permission"));
                 // When all instances disappear, registry-haproxy keeps serving them for a grace
                 // period of two seconds. Run the load for longer than that, so that the grace
                 // period cannot hide a failure.
                 load.runFor(Duration.ofMillis(2500));
                 setPolicyRules(agent, SERVICE_READ_RULE + NODE_READ_RULE);
-                HaproxyEnvironment.await(
-                        () -> !site.report().contains("token lacks read permission"));
+                HaproxyEnvironment.await(() -> !site.report().contains("token lacks read permission"));
             }
 
             // The log says which node the token needs, and adding it is enough.
             assertThat(site.controllerLog())
                     .contains(
-                            "'%s' lacks permission 'session:write' on \"%s\""
-                                    .formatted(ACCESSOR_ID, NODE),
+                            "'%s' lacks permission 'session:write' on \"%s\"".formatted(ACCESSOR_ID, NODE),
                             "set token in the configuration file",
                             "-append-templated-policy=builtin/registry-haproxy -var=name:NODE");
             var template =
-                    Map.of(
-                            "TemplateName",
-                            "builtin/registry-haproxy",
-                            "TemplateVariables",
-                            Map.of("Name", NODE));
-            agent.put(
-                    "/v1/acl/token/" + ACCESSOR_ID,
-                    Json.write(Map.of("TemplatedPolicies", List.of(template))));
+                    Map.of("TemplateName", "builtin/registry-haproxy", "TemplateVariables", Map.of("Name", NODE));
+            agent.put("/v1/acl/token/" + ACCESSOR_ID, Json.write(Map.of("TemplatedPolicies", List.of(template))));
             String reports = "/v1/kv/registry-haproxy/" + NODE + "/?keys";
-            await().until(() -> agent.client().get(reports, Duration.ofSeconds(10)).isOk());
+            await().until(() ->
+                    agent.client().get(reports, Duration.ofSeconds(10)).isOk());
             assertThat(load.stop().failures()).as(site.logs()).isEmpty();
             assertThat(site.controllerLog()).isNotEmpty().doesNotContain(READER_TOKEN);
         }
     }
 
     private static void setPolicyRules(AgentProcess agent, String rules) throws Exception {
-        String policies = agent.client().get("/v1/acl/policies", Duration.ofSeconds(10)).text();
-        String id =
-                Json.tree(policies.getBytes(UTF_8))
-                        .valueStream()
-                        .filter(policy -> policy.path("Name").asText().equals("reader"))
-                        .map(policy -> "/" + policy.path("ID").asText())
-                        .findFirst()
-                        .orElse("");
+        String policies =
+                agent.client().get("/v1/acl/policies", Duration.ofSeconds(10)).text();
+        String id = Json.tree(policies.getBytes(UTF_8))
+                .valueStream()
+                .filter(policy -> policy.path("Name").asText().equals("reader"))
+                .map(policy -> "/" + policy.path("ID").asText())
+                .findFirst()
+                .orElse("");
         agent.put("/v1/acl/policy" + id, Json.write(Map.of("Name", "reader", "Rules", rules)));
     }
 }

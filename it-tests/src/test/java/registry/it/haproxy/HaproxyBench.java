@@ -15,9 +15,9 @@ import org.awaitility.Awaitility;
 import registry.it.haproxy.ChangeScenarios.Outcome;
 
 /**
- * A benchmark of the packaged {@code registry-haproxy} that prints its results as a table. For
- * counts, the table reports the highest value of all runs. For other measurements, it reports the
- * median. Two environment variables control the benchmark:
+ * A benchmark of the packaged {@code registry-haproxy} that prints its results as a table. For counts, the table
+ * reports the highest value of all runs. For other measurements, it reports the median. Two environment variables
+ * control the benchmark:
  *
  * <ul>
  *   <li>{@code BENCH_RUNS=1}: the number of runs of each measurement (default: 5)
@@ -43,30 +43,28 @@ final class HaproxyBench {
     }
 
     /**
-     * Runs the benchmark. The arguments are a directory for data and logs, which is emptied first,
-     * and the path of the report.
+     * Runs the benchmark. The arguments are a directory for data and logs, which is emptied first, and the path of the
+     * report.
      */
     public static void main(String[] arguments) throws IOException {
         Awaitility.setDefaultTimeout(WAIT_TIMEOUT);
         Path workDir = Path.of(arguments[0]).toAbsolutePath();
         clear(workDir);
         String rows = System.getenv().getOrDefault("BENCH_ROWS", "");
-        var bench =
-                new HaproxyBench(
-                        workDir,
-                        Integer.parseInt(System.getenv().getOrDefault("BENCH_RUNS", "5")),
-                        rows.isBlank() ? List.of() : Arrays.asList(rows.strip().split("[, ]+")));
+        var bench = new HaproxyBench(
+                workDir,
+                Integer.parseInt(System.getenv().getOrDefault("BENCH_RUNS", "5")),
+                rows.isBlank() ? List.of() : Arrays.asList(rows.strip().split("[, ]+")));
         String before = loadAverage();
         long startNanos = System.nanoTime();
         bench.measure();
-        String hostSummary =
-                "%n%d cores, Linux %s; load %s before, %s after; %.0f s%n"
-                        .formatted(
-                                Runtime.getRuntime().availableProcessors(),
-                                System.getProperty("os.version"),
-                                before,
-                                loadAverage(),
-                                Measurements.millisSince(startNanos) / 1e3);
+        String hostSummary = "%n%d cores, Linux %s; load %s before, %s after; %.0f s%n"
+                .formatted(
+                        Runtime.getRuntime().availableProcessors(),
+                        System.getProperty("os.version"),
+                        before,
+                        loadAverage(),
+                        Measurements.millisSince(startNanos) / 1e3);
         Files.writeString(Path.of(arguments[1]), bench.table + hostSummary);
         System.out.print(bench.table + hostSummary);
         System.exit(0);
@@ -88,27 +86,22 @@ final class HaproxyBench {
     }
 
     /**
-     * Runs a section several times, each in a new environment. A failure during the warm-up or the
-     * measurement is reported and does not abort the remaining runs.
+     * Runs a section several times, each in a new environment. A failure during the warm-up or the measurement is
+     * reported and does not abort the remaining runs.
      */
     private void runSection(String name, int agents, Consumer<HaproxyEnvironment> run) {
         runSection(name, agents, HaproxyEnvironment.BACKENDS, RELOAD_INTERVAL, run);
     }
 
     private void runSection(
-            String name,
-            int agents,
-            int backends,
-            Duration reloadInterval,
-            Consumer<HaproxyEnvironment> run) {
+            String name, int agents, int backends, Duration reloadInterval, Consumer<HaproxyEnvironment> run) {
         if (!selectedSections.isEmpty() && !selectedSections.contains(name)) {
             return;
         }
         for (int i = 0; i < runs; i++) {
             System.err.println("# " + name + ", run " + (i + 1));
             try (HaproxyEnvironment site =
-                    HaproxyEnvironment.start(
-                            createRunDirectory(name), agents, backends, reloadInterval)) {
+                    HaproxyEnvironment.start(createRunDirectory(name), agents, backends, reloadInterval)) {
                 try {
                     warmUp(site);
                     run.accept(site);
@@ -151,53 +144,30 @@ final class HaproxyBench {
 
     private void faults(HaproxyEnvironment site) {
         var faults = new FaultScenarios(site);
-        recordFault(
-                BenchmarkRow.KILL_200_OUT, BenchmarkRow.KILL_200_FAILED, faults.killBackend(200));
-        recordFault(
-                BenchmarkRow.KILL_1000_OUT,
-                BenchmarkRow.KILL_1000_FAILED,
-                faults.killBackend(1000));
+        recordFault(BenchmarkRow.KILL_200_OUT, BenchmarkRow.KILL_200_FAILED, faults.killBackend(200));
+        recordFault(BenchmarkRow.KILL_1000_OUT, BenchmarkRow.KILL_1000_FAILED, faults.killBackend(1000));
         recordFault(BenchmarkRow.NODE_200_OUT, BenchmarkRow.NODE_200_FAILED, faults.killNode(200));
-        recordFault(
-                BenchmarkRow.NODE_1000_OUT, BenchmarkRow.NODE_1000_FAILED, faults.killNode(1000));
-        recordFault(
-                BenchmarkRow.FREEZE_200_OUT,
-                BenchmarkRow.FREEZE_200_FAILED,
-                faults.freezeBackend(200));
-        recordFault(
-                BenchmarkRow.FREEZE_1000_OUT,
-                BenchmarkRow.FREEZE_1000_FAILED,
-                faults.freezeBackend(1000));
-        recordFault(
-                BenchmarkRow.FROZEN_NODE_OUT,
-                BenchmarkRow.FROZEN_NODE_FAILED,
-                faults.freezeNode(200));
+        recordFault(BenchmarkRow.NODE_1000_OUT, BenchmarkRow.NODE_1000_FAILED, faults.killNode(1000));
+        recordFault(BenchmarkRow.FREEZE_200_OUT, BenchmarkRow.FREEZE_200_FAILED, faults.freezeBackend(200));
+        recordFault(BenchmarkRow.FREEZE_1000_OUT, BenchmarkRow.FREEZE_1000_FAILED, faults.freezeBackend(1000));
+        recordFault(BenchmarkRow.FROZEN_NODE_OUT, BenchmarkRow.FROZEN_NODE_FAILED, faults.freezeNode(200));
     }
 
     /**
-     * Measures how quickly HAProxy stops using a frozen backend. The measurement runs twice, first
-     * with an HTTP check in HAProxy and then with a TCP check. In both cases, the agent checks the
-     * backend every 10 seconds, which is a typical interval.
+     * Measures how quickly HAProxy stops using a frozen backend. The measurement runs twice, first with an HTTP check
+     * in HAProxy and then with a TCP check. In both cases, the agent checks the backend every 10 seconds, which is a
+     * typical interval.
      */
     private void frozen(HaproxyEnvironment site) {
         var faults = new FaultScenarios(site);
         site.instances().forEach(instance -> site.register(instance, Duration.ofSeconds(10)));
-        recordFault(
-                BenchmarkRow.FROZEN_HTTP_OUT,
-                BenchmarkRow.FROZEN_HTTP_FAILED,
-                faults.freezeBackend(20));
-        site.applyServices(
-                HaproxyEnvironment.serviceEntry(
-                        HaproxyEnvironment.WEB, site.frontendPort(), "drain: 5s"));
+        recordFault(BenchmarkRow.FROZEN_HTTP_OUT, BenchmarkRow.FROZEN_HTTP_FAILED, faults.freezeBackend(20));
+        site.applyServices(HaproxyEnvironment.serviceEntry(HaproxyEnvironment.WEB, site.frontendPort(), "drain: 5s"));
         site.awaitServing();
-        recordFault(
-                BenchmarkRow.FROZEN_TCP_OUT,
-                BenchmarkRow.FROZEN_TCP_FAILED,
-                faults.freezeBackend(20));
+        recordFault(BenchmarkRow.FROZEN_TCP_OUT, BenchmarkRow.FROZEN_TCP_FAILED, faults.freezeBackend(20));
     }
 
-    private void recordFault(
-            BenchmarkRow removalRow, BenchmarkRow failedRow, FaultScenarios.Outcome outcome) {
+    private void recordFault(BenchmarkRow removalRow, BenchmarkRow failedRow, FaultScenarios.Outcome outcome) {
         System.err.println(removalRow.label() + ": " + outcome);
         table.add(removalRow, outcome.removalMillis());
         table.add(failedRow, outcome.failed());
@@ -222,8 +192,7 @@ final class HaproxyBench {
         table.add(BenchmarkRow.FLAP_CPU, flap.cpuPercent());
         table.add(BenchmarkRow.FLAP_CONVERGENCE, flap.convergenceMillis());
         table.add(BenchmarkRow.FLAP_FAILED, flap.outcome().failed());
-        ChangeScenarios.EmptyServiceResult emptyService =
-                changes.failAllInstances(200, Duration.ofSeconds(2));
+        ChangeScenarios.EmptyServiceResult emptyService = changes.failAllInstances(200, Duration.ofSeconds(2));
         System.err.println(emptyService);
         table.add(BenchmarkRow.EMPTY_KEEP, emptyService.keepFailed());
         table.add(BenchmarkRow.EMPTY_DROP, emptyService.dropMillis());
@@ -239,11 +208,9 @@ final class HaproxyBench {
     private void hostile(HaproxyEnvironment site) {
         site.applyServices(site.webService("slots: 16"));
         HostileRegistrations.Outcome outcome =
-                new HostileRegistrations(site, Measurements.random("hostile registrations"))
-                        .attack(200, 1_000);
+                new HostileRegistrations(site, Measurements.random("hostile registrations")).attack(200, 1_000);
         System.err.printf(
-                "%d rejected by the registry, %d accepted but invalid; injections %s, "
-                        + "not reported in status %s%n",
+                "%d rejected by the registry, %d accepted but invalid; injections %s, " + "not reported in status %s%n",
                 outcome.rejected(), outcome.accepted(), outcome.injections(), outcome.unreported());
         table.add(BenchmarkRow.HOSTILE_INJECTIONS, outcome.injections().size());
         table.add(BenchmarkRow.HOSTILE_FAILED, outcome.failed());
@@ -253,9 +220,7 @@ final class HaproxyBench {
 
     private void reloads(HaproxyEnvironment site) {
         var reloads = new ReloadScenarios(site, Measurements.random("bursts"));
-        table.add(
-                BenchmarkRow.RESTART_ERRORS,
-                countRestartErrors(reloads, ReloadScenarios.RunningProcesses.ALL));
+        table.add(BenchmarkRow.RESTART_ERRORS, countRestartErrors(reloads, ReloadScenarios.RunningProcesses.ALL));
         table.add(
                 BenchmarkRow.RESTART_NO_REGISTRY_ERRORS,
                 countRestartErrors(reloads, ReloadScenarios.RunningProcesses.NO_REGISTRY));
@@ -269,16 +234,14 @@ final class HaproxyBench {
         table.add(BenchmarkRow.BURSTS_FAILED, bursts.failed());
     }
 
-    private static int countRestartErrors(
-            ReloadScenarios reloads, ReloadScenarios.RunningProcesses running) {
+    private static int countRestartErrors(ReloadScenarios reloads, ReloadScenarios.RunningProcesses running) {
         List<String> errors = reloads.restartHaproxy(running);
         System.err.println("HAProxy restarted, " + running + ": errors " + errors);
         return errors.size();
     }
 
     private void scale(HaproxyEnvironment site) {
-        ScaleScenarios.Outcome outcome =
-                new ScaleScenarios(site, 200, 20).measureChurn(50, Duration.ofSeconds(60));
+        ScaleScenarios.Outcome outcome = new ScaleScenarios(site, 200, 20).measureChurn(50, Duration.ofSeconds(60));
         System.err.println(outcome);
         table.add(BenchmarkRow.SCALE_LAG, Measurements.max(outcome.lagMillis()));
         table.add(BenchmarkRow.SCALE_RELOADS, outcome.reloads());
@@ -287,32 +250,24 @@ final class HaproxyBench {
     }
 
     private void lag(HaproxyEnvironment site) {
-        recordLag(
-                BenchmarkRow.LAG,
-                new ScaleScenarios(site, 100, 20).measureChurn(10, Duration.ofSeconds(30)));
+        recordLag(BenchmarkRow.LAG, new ScaleScenarios(site, 100, 20).measureChurn(10, Duration.ofSeconds(30)));
     }
 
     private void reloadLag(HaproxyEnvironment site) {
         recordLag(
                 BenchmarkRow.RELOAD_LAG,
-                new ScaleScenarios(site, 100, 20)
-                        .measureChurnDuringReloads(10, Duration.ofSeconds(30)));
+                new ScaleScenarios(site, 100, 20).measureChurnDuringReloads(10, Duration.ofSeconds(30)));
     }
 
     private void recordLag(BenchmarkRow row, ScaleScenarios.Outcome outcome) {
         System.err.println(outcome);
         table.add(
-                row,
-                outcome.lost() > 0
-                        ? Double.POSITIVE_INFINITY
-                        : Measurements.quantile(outcome.lagMillis(), 0.99));
+                row, outcome.lost() > 0 ? Double.POSITIVE_INFINITY : Measurements.quantile(outcome.lagMillis(), 0.99));
     }
 
     private void idle(HaproxyEnvironment site) {
         var scale = new ScaleScenarios(site, 20, 10);
-        table.add(
-                BenchmarkRow.IDLE_CPU,
-                scale.idleCpuPercent(Duration.ofSeconds(15), Duration.ofSeconds(30)));
+        table.add(BenchmarkRow.IDLE_CPU, scale.idleCpuPercent(Duration.ofSeconds(15), Duration.ofSeconds(30)));
     }
 
     private void hop(HaproxyEnvironment site) {

@@ -23,9 +23,8 @@ import registry.it.haproxy.HaproxyEnvironment.Instance;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Tests how {@code registry-haproxy} handles registry outages, instance changes and configuration
- * changes, using a real HAProxy. {@code make bench-haproxy} covers more changes and also injects
- * faults.
+ * Tests how {@code registry-haproxy} handles registry outages, instance changes and configuration changes, using a real
+ * HAProxy. {@code make bench-haproxy} covers more changes and also injects faults.
  */
 @ResourceLock("load")
 @RequiresPrograms("haproxy")
@@ -34,8 +33,11 @@ final class HaproxyChangeIT {
     private static final double MAX_DELAY_MILLIS = 30_000;
     private static final Duration TIMEOUT = Duration.ofSeconds(25);
 
-    @TempDir private static Path tempDir;
-    @AutoClose private static HaproxyEnvironment site;
+    @TempDir
+    private static Path tempDir;
+
+    @AutoClose
+    private static HaproxyEnvironment site;
 
     @BeforeAll
     static void start() {
@@ -45,12 +47,9 @@ final class HaproxyChangeIT {
     @Test
     void keepsServingDuringRegistryOutage() {
         String oldSession = awaitReport(_ -> true).path("Session").asText();
-        ChangeScenarios.OutageResult outage =
-                new ChangeScenarios(site).registryOutage(RATE, Duration.ofSeconds(3));
+        ChangeScenarios.OutageResult outage = new ChangeScenarios(site).registryOutage(RATE, Duration.ofSeconds(3));
         System.out.println("HAProxy: " + outage);
-        assertThat(outage.outcome())
-                .as(site.logs())
-                .isEqualTo(new ChangeScenarios.Outcome(0, "{}", 0));
+        assertThat(outage.outcome()).as(site.logs()).isEqualTo(new ChangeScenarios.Outcome(0, "{}", 0));
         assertThat(outage.served())
                 .as("backends still served during the outage")
                 .isEqualTo(HaproxyEnvironment.BACKENDS);
@@ -79,19 +78,17 @@ final class HaproxyChangeIT {
     }
 
     /**
-     * Verifies that HAProxy stops sending a service's requests to an instance that no longer
-     * belongs to that service. In one case, another service reuses the instance's port. In the
-     * other case, the instance loses the required {@code primary} tag.
+     * Verifies that HAProxy stops sending a service's requests to an instance that no longer belongs to that service.
+     * In one case, another service reuses the instance's port. In the other case, the instance loses the required
+     * {@code primary} tag.
      */
     @Test
     void stopsRoutingToInstanceThatNoLongerMatches() {
         int[] ports = Ports.free(3);
-        site.applyServices(
-                site.webService("")
-                        + HaproxyEnvironment.serviceEntry("invoices", ports[0], "check: {path: /}")
-                        + HaproxyEnvironment.serviceEntry("shop", ports[1], "check: {path: /}")
-                        + HaproxyEnvironment.serviceEntry(
-                                "primary", ports[2], "service: db\ntags: [primary]"));
+        site.applyServices(site.webService("")
+                + HaproxyEnvironment.serviceEntry("invoices", ports[0], "check: {path: /}")
+                + HaproxyEnvironment.serviceEntry("shop", ports[1], "check: {path: /}")
+                + HaproxyEnvironment.serviceEntry("primary", ports[2], "service: db\ntags: [primary]"));
         Instance instance = site.startBackend();
         try {
             register(instance, "invoices", "");
@@ -100,8 +97,7 @@ final class HaproxyChangeIT {
             site.put(site.agent(), "/v1/agent/service/deregister/invoices", "");
             register(instance, "shop", "");
             register(instance, "db", "replica");
-            HaproxyEnvironment.await(
-                    () -> responds(ports[1]) && !responds(ports[0]) && !responds(ports[2]));
+            HaproxyEnvironment.await(() -> responds(ports[1]) && !responds(ports[0]) && !responds(ports[2]));
         } finally {
             for (String service : List.of("shop", "db")) {
                 site.put(site.agent(), "/v1/agent/service/deregister/" + service, "");
@@ -112,10 +108,10 @@ final class HaproxyChangeIT {
     }
 
     /**
-     * Verifies that {@code registry-haproxy} rewrites its status report in the KV store when it
-     * finds an outdated report there after an agent restart. The cluster's health summary depends
-     * on this report. {@code registry-haproxy} must keep using the same session, because the report
-     * would briefly disappear if the session were replaced.
+     * Verifies that {@code registry-haproxy} rewrites its status report in the KV store when it finds an outdated
+     * report there after an agent restart. The cluster's health summary depends on this report.
+     * {@code registry-haproxy} must keep using the same session, because the report would briefly disappear if the
+     * session were replaced.
      */
     @Test
     void replacesOutdatedReportAfterAgentRestart() throws Exception {
@@ -127,34 +123,33 @@ final class HaproxyChangeIT {
                 () -> registry.get(key + "?raw", TIMEOUT).text().contains("\"inSync\":true"));
         site.agent().kill();
         site.agent().restart();
-        HaproxyEnvironment.await(() ->
-                registry.put(key + "?acquire=" + session, "earlier".getBytes(UTF_8), TIMEOUT)
-                        .isOk());
+        HaproxyEnvironment.await(() -> registry.put(key + "?acquire=" + session, "earlier".getBytes(UTF_8), TIMEOUT)
+                .isOk());
         awaitWakeUp().until(() -> registry.get(key + "?raw", TIMEOUT).text().contains("inSync"));
         assertThat(registry.get(key, TIMEOUT).text()).contains(session);
     }
 
     /**
-     * Returns the KV entry that contains the status report of {@code registry-haproxy}. Waits until
-     * the entry is locked by a session whose ID matches the predicate.
+     * Returns the KV entry that contains the status report of {@code registry-haproxy}. Waits until the entry is locked
+     * by a session whose ID matches the predicate.
      */
     private static JsonNode awaitReport(Predicate<String> session) {
         String reports = "/v1/kv/registry-haproxy/?recurse";
         return awaitWakeUp()
                 .until(
-                        () -> Json.tree(site.agent().client().get(reports, TIMEOUT).body()).path(0),
-                        entry ->
-                                entry.has("Session")
-                                        && session.test(entry.get("Session").asText()));
+                        () -> Json.tree(site.agent()
+                                        .client()
+                                        .get(reports, TIMEOUT)
+                                        .body())
+                                .path(0),
+                        entry -> entry.has("Session")
+                                && session.test(entry.get("Session").asText()));
     }
 
     private static void register(Instance instance, String service, String tag) {
         String body =
                 "{\"ID\": \"%1$s\", \"Name\": \"%1$s\", \"Address\": \"127.0.0.1\", \"Port\": %2$d, \"Tags\": [\"%3$s\"]}";
-        site.put(
-                site.agent(),
-                "/v1/agent/service/register",
-                body.formatted(service, instance.port(), tag));
+        site.put(site.agent(), "/v1/agent/service/register", body.formatted(service, instance.port(), tag));
     }
 
     private static boolean responds(int port) {

@@ -39,8 +39,8 @@ import registry.it.ProcessStats;
  *   <li>{@code registry-haproxy}, which keeps HAProxy in sync.
  * </ul>
  *
- * <p>This class starts and kills HAProxy itself, so that tests can distinguish an operator's
- * actions from those of {@code registry-haproxy}.
+ * <p>This class starts and kills HAProxy itself, so that tests can distinguish an operator's actions from those of
+ * {@code registry-haproxy}.
  */
 public final class HaproxyEnvironment implements AutoCloseable {
     static final String WEB = "web";
@@ -53,8 +53,7 @@ public final class HaproxyEnvironment implements AutoCloseable {
     private final List<AgentProcess> agents = new ArrayList<>();
     private final Map<String, Instance> instances = new LinkedHashMap<>();
     private final int frontendPort = Ports.free(1)[0];
-    private final ScheduledExecutorService backgroundReloader =
-            Executors.newSingleThreadScheduledExecutor();
+    private final ScheduledExecutorService backgroundReloader = Executors.newSingleThreadScheduledExecutor();
     private Process registryHaproxy;
     private Process haproxy;
     private String token = "";
@@ -66,21 +65,18 @@ public final class HaproxyEnvironment implements AutoCloseable {
 
     private HaproxyEnvironment(Path directory) {
         this.directory = directory;
-        this.socket =
-                new HaproxySocket(
-                        directory.resolve("admin.sock"), directory.resolve("master.sock"));
+        this.socket = new HaproxySocket(directory.resolve("admin.sock"), directory.resolve("master.sock"));
     }
 
     /**
-     * Starts all components with three backends for {@code web}. HAProxy is reloaded every four
-     * seconds in the background, to simulate an operator or another tool.
+     * Starts all components with three backends for {@code web}. HAProxy is reloaded every four seconds in the
+     * background, to simulate an operator or another tool.
      */
     static HaproxyEnvironment start(Path directory, int agents) {
         return start(directory, agents, BACKENDS, Duration.ofSeconds(4));
     }
 
-    static HaproxyEnvironment start(
-            Path directory, int agents, int backends, Duration reloadInterval) {
+    static HaproxyEnvironment start(Path directory, int agents, int backends, Duration reloadInterval) {
         List<AgentProcess> all = new ArrayList<>();
         for (int i = 0; i < agents; i++) {
             all.add(AgentProcess.agent().start());
@@ -89,18 +85,14 @@ public final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Registers {@code backends} new instances, then starts {@code registry-haproxy} and HAProxy.
-     * Waits until HAProxy serves all instances.
+     * Registers {@code backends} new instances, then starts {@code registry-haproxy} and HAProxy. Waits until HAProxy
+     * serves all instances.
      *
      * @param agents the agents to use, which must already be running
      * @param token the ACL token of {@code registry-haproxy}, or an empty string for none
      */
     static HaproxyEnvironment start(
-            Path directory,
-            List<AgentProcess> agents,
-            int backends,
-            Duration reloadInterval,
-            String token) {
+            Path directory, List<AgentProcess> agents, int backends, Duration reloadInterval, String token) {
         var site = new HaproxyEnvironment(directory);
         site.agents.addAll(agents);
         site.token = token;
@@ -114,12 +106,8 @@ public final class HaproxyEnvironment implements AutoCloseable {
             site.startHaproxy();
             site.awaitServing();
             long intervalMillis = reloadInterval.toMillis();
-            var _ =
-                    site.backgroundReloader.scheduleWithFixedDelay(
-                            () -> site.socket.reload(),
-                            intervalMillis,
-                            intervalMillis,
-                            TimeUnit.MILLISECONDS);
+            var _ = site.backgroundReloader.scheduleWithFixedDelay(
+                    () -> site.socket.reload(), intervalMillis, intervalMillis, TimeUnit.MILLISECONDS);
         } catch (RuntimeException | Error e) {
             String logs = site.logs();
             site.close();
@@ -129,15 +117,13 @@ public final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Starts {@code registry-haproxy} and HAProxy. Does not start any backend servers and does not
-     * reload HAProxy periodically.
+     * Starts {@code registry-haproxy} and HAProxy. Does not start any backend servers and does not reload HAProxy
+     * periodically.
      *
-     * @param agent the agent to use, which {@link #close} leaves running so that several
-     *     environments can share it
+     * @param agent the agent to use, which {@link #close} leaves running so that several environments can share it
      * @param configure a callback that writes the configuration file
      */
-    public static HaproxyEnvironment start(
-            Path directory, AgentProcess agent, Consumer<HaproxyEnvironment> configure) {
+    public static HaproxyEnvironment start(Path directory, AgentProcess agent, Consumer<HaproxyEnvironment> configure) {
         var site = new HaproxyEnvironment(directory);
         site.agents.add(agent);
         site.ownsAgents = false;
@@ -187,9 +173,7 @@ public final class HaproxyEnvironment implements AutoCloseable {
         }
     }
 
-    /**
-     * Returns the configuration entry of the service {@code web}, with the given additional lines.
-     */
+    /** Returns the configuration entry of the service {@code web}, with the given additional lines. */
     String webService(String extraLines) {
         return serviceEntry(WEB, frontendPort, "check: {path: /}\ndrain: 5s\n" + extraLines);
     }
@@ -199,20 +183,16 @@ public final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Writes the configuration file of {@code registry-haproxy} with the given service entries.
-     * Does not notify a running process. This method indents the entries, unless {@code services}
-     * also contains a top-level {@code publish} section. In that case, the caller must indent the
-     * entries.
+     * Writes the configuration file of {@code registry-haproxy} with the given service entries. Does not notify a
+     * running process. This method indents the entries, unless {@code services} also contains a top-level
+     * {@code publish} section. In that case, the caller must indent the entries.
      */
     void writeServices(String services) {
-        writeConfig(
-                "",
-                "services:\n" + (services.contains("\npublish:") ? services : services.indent(2)));
+        writeConfig("", "services:\n" + (services.contains("\npublish:") ? services : services.indent(2)));
     }
 
     /**
-     * Writes the configuration file of {@code registry-haproxy}. A running {@code registry-haproxy}
-     * is not notified.
+     * Writes the configuration file of {@code registry-haproxy}. A running {@code registry-haproxy} is not notified.
      *
      * @param haproxyKeys additional lines of the {@code haproxy} section
      * @param sections the top-level sections that follow the {@code haproxy} section
@@ -221,8 +201,7 @@ public final class HaproxyEnvironment implements AutoCloseable {
         var text = new StringBuilder("agents:\n");
         agents.forEach(agent -> text.append("  - http://").append(agent.http()).append('\n'));
         text.append(token.isEmpty() ? "" : "wait: 1s\ntoken: " + token + "\n");
-        text.append(
-                """
+        text.append("""
                 data_dir: data
                 haproxy:
                   config: haproxy.cfg
@@ -234,14 +213,13 @@ public final class HaproxyEnvironment implements AutoCloseable {
             Path next = Files.writeString(directory.resolve("input.new"), text);
             Files.move(next, registryHaproxyConfigFile(), StandardCopyOption.ATOMIC_MOVE);
         } catch (IOException e) {
-            throw new IllegalStateException(
-                    "failed to write the registry-haproxy configuration file", e);
+            throw new IllegalStateException("failed to write the registry-haproxy configuration file", e);
         }
     }
 
     /**
-     * Replaces the configured services, sends SIGHUP to {@code registry-haproxy}, and waits until
-     * HAProxy has loaded the new configuration.
+     * Replaces the configured services, sends SIGHUP to {@code registry-haproxy}, and waits until HAProxy has loaded
+     * the new configuration.
      */
     void applyServices(String services) {
         writeServices(services);
@@ -255,8 +233,8 @@ public final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Returns the configuration version of the current worker. Retries if the response is empty,
-     * because a background reload can close the connection.
+     * Returns the configuration version of the current worker. Retries if the response is empty, because a background
+     * reload can close the connection.
      */
     private String awaitConfigVersion() {
         return Awaitility.await()
@@ -270,13 +248,12 @@ public final class HaproxyEnvironment implements AutoCloseable {
     }
 
     void startRegistryHaproxy() {
-        registryHaproxy =
-                spawn(
-                        "registry-haproxy",
-                        Launcher.registryHaproxy().toString(),
-                        "run",
-                        "-config",
-                        registryHaproxyConfigFile().toString());
+        registryHaproxy = spawn(
+                "registry-haproxy",
+                Launcher.registryHaproxy().toString(),
+                "run",
+                "-config",
+                registryHaproxyConfigFile().toString());
     }
 
     void killRegistryHaproxy() {
@@ -319,13 +296,12 @@ public final class HaproxyEnvironment implements AutoCloseable {
 
     /** Returns how many times {@code registry-haproxy} has reloaded HAProxy. */
     int reloadCount() {
-        return read(directory.resolve("registry-haproxy.log")).split("reloading HAProxy").length
-                - 1;
+        return read(directory.resolve("registry-haproxy.log")).split("reloading HAProxy").length - 1;
     }
 
     /**
-     * Returns whether the HAProxy worker, the generated file and the desired state all have the
-     * same configuration version.
+     * Returns whether the HAProxy worker, the generated file and the desired state all have the same configuration
+     * version.
      */
     boolean isInSync() {
         String loaded = socket.configVersion();
@@ -334,24 +310,20 @@ public final class HaproxyEnvironment implements AutoCloseable {
                 && report().replace(" ", "").contains("\"desiredVersion\":" + loaded + ",");
     }
 
-    /**
-     * Returns the latest status report of {@code registry-haproxy} as JSON, or an empty string if
-     * there is none.
-     */
+    /** Returns the latest status report of {@code registry-haproxy} as JSON, or an empty string if there is none. */
     String report() {
         return read(directory.resolve("data/status.json"));
     }
 
     void startHaproxy() {
-        haproxy =
-                spawn(
-                        "haproxy",
-                        "haproxy",
-                        "-W",
-                        "-S",
-                        directory.resolve("master.sock") + ",level,admin,mode,600",
-                        "-f",
-                        haproxyConfigFile().toString());
+        haproxy = spawn(
+                "haproxy",
+                "haproxy",
+                "-W",
+                "-S",
+                directory.resolve("master.sock") + ",level,admin,mode,600",
+                "-f",
+                haproxyConfigFile().toString());
     }
 
     /** Reloads HAProxy as an operator does, and waits for the new worker. */
@@ -388,12 +360,11 @@ public final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Starts a backend that responds to every request with its ID. The backend is itself an HAProxy
-     * process, because HAProxy starts quickly.
+     * Starts a backend that responds to every request with its ID. The backend is itself an HAProxy process, because
+     * HAProxy starts quickly.
      */
     private Instance startBackend(String id, int port) {
-        String config =
-                """
+        String config = """
                 global
                   nbthread 1
                 defaults
@@ -402,8 +373,7 @@ public final class HaproxyEnvironment implements AutoCloseable {
                 frontend names
                   bind 127.0.0.1:%d
                   http-request return content-type text/plain string %s
-                """
-                        .formatted(port, id);
+                """.formatted(port, id);
         Process process = spawn("backend", "haproxy", "-db", "-f", "/dev/stdin");
         try (var input = process.getOutputStream()) {
             input.write(config.getBytes(UTF_8));
@@ -423,26 +393,21 @@ public final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Registers an instance with all agents, with two passing checks: an HTTP check, and a TTL
-     * check that the test controls.
+     * Registers an instance with all agents, with two passing checks: an HTTP check, and a TTL check that the test
+     * controls.
      */
     void register(Instance instance) {
         register(instance, Duration.ofSeconds(1));
     }
 
-    /**
-     * Registers an instance whose HTTP check uses {@code checkInterval} as both interval and
-     * timeout.
-     */
+    /** Registers an instance whose HTTP check uses {@code checkInterval} as both interval and timeout. */
     void register(Instance instance, Duration checkInterval) {
-        String body =
-                """
+        String body = """
                 {"ID": "%1$s", "Name": "web", "Address": "127.0.0.1", "Port": %2$d, "Checks": [
                   {"CheckID": "http-%1$s", "HTTP": "http://127.0.0.1:%2$d/", "Interval": "%3$ds",
                    "Timeout": "%3$ds", "Status": "passing"},
                   {"CheckID": "ttl-%1$s", "TTL": "1h", "Status": "passing"}]}
-                """
-                        .formatted(instance.id(), instance.port(), checkInterval.toSeconds());
+                """.formatted(instance.id(), instance.port(), checkInterval.toSeconds());
         instances.put(instance.id(), instance);
         agents.forEach(agent -> put(agent, "/v1/agent/service/register", body));
     }
@@ -460,15 +425,13 @@ public final class HaproxyEnvironment implements AutoCloseable {
      * @param result {@code pass} or {@code fail}
      */
     void updateCheck(Instance instance, String result) {
-        agents.forEach(
-                agent -> put(agent, "/v1/agent/check/" + result + "/ttl-" + instance.id(), ""));
+        agents.forEach(agent -> put(agent, "/v1/agent/check/" + result + "/ttl-" + instance.id(), ""));
     }
 
     void put(AgentProcess agent, String path, String body) {
         RegistryClient.Response response = tryPut(agent, path, body);
         if (!response.isOk()) {
-            throw new IllegalStateException(
-                    path + ": " + response.status() + " " + response.text());
+            throw new IllegalStateException(path + ": " + response.status() + " " + response.text());
         }
     }
 
@@ -495,20 +458,14 @@ public final class HaproxyEnvironment implements AutoCloseable {
             await(() -> socket.servingPorts(WEB).equals(expected));
         } catch (RuntimeException e) {
             throw new AssertionError(
-                    "expected ports "
-                            + expected
-                            + ", but HAProxy serves "
-                            + socket.servingPorts(WEB)
-                            + "\n"
-                            + logs(),
+                    "expected ports " + expected + ", but HAProxy serves " + socket.servingPorts(WEB) + "\n" + logs(),
                     e);
         }
     }
 
     /**
-     * Returns how many of the expected instances HAProxy serves. Waits up to 90 seconds for HAProxy
-     * to serve all of them, because an instance may briefly fail its health check on an overloaded
-     * host.
+     * Returns how many of the expected instances HAProxy serves. Waits up to 90 seconds for HAProxy to serve all of
+     * them, because an instance may briefly fail its health check on an overloaded host.
      */
     int countServed(List<Instance> expected) {
         List<Integer> ports = expected.stream().map(Instance::port).toList();
@@ -516,14 +473,14 @@ public final class HaproxyEnvironment implements AutoCloseable {
             await(() -> socket.servingPorts(WEB).containsAll(ports));
             return ports.size();
         } catch (ConditionTimeoutException e) {
-            return (int) ports.stream().filter(socket.servingPorts(WEB)::contains).count();
+            return (int)
+                    ports.stream().filter(socket.servingPorts(WEB)::contains).count();
         }
     }
 
     /**
-     * Waits until HAProxy can send new requests to the instance on {@code port}. If {@code served}
-     * is false, waits until HAProxy no longer can. Returns the milliseconds elapsed since {@code
-     * sinceNanos}.
+     * Waits until HAProxy can send new requests to the instance on {@code port}. If {@code served} is false, waits
+     * until HAProxy no longer can. Returns the milliseconds elapsed since {@code sinceNanos}.
      */
     double millisUntil(int port, boolean served, long sinceNanos) {
         await(() -> socket.servingPorts(WEB).contains(port) == served);
@@ -531,22 +488,21 @@ public final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /**
-     * Waits up to 90 seconds for a condition. The polling interval starts at about a millisecond
-     * and grows by 20% with each poll, up to 100 ms. The interval limits the precision of the
-     * benchmarks.
+     * Waits up to 90 seconds for a condition. The polling interval starts at about a millisecond and grows by 20% with
+     * each poll, up to 100 ms. The interval limits the precision of the benchmarks.
      */
     static void await(Callable<Boolean> condition) {
         Awaitility.await()
                 .pollInSameThread()
                 .pollDelay(Duration.ZERO)
                 .pollInterval(
-                        IterativePollInterval.iterative(
-                                HaproxyEnvironment::nextPollInterval, Duration.ofMillis(1)))
+                        IterativePollInterval.iterative(HaproxyEnvironment::nextPollInterval, Duration.ofMillis(1)))
                 .until(condition);
     }
 
     private static Duration nextPollInterval(Duration last) {
-        return Duration.ofNanos(Math.min(last.toNanos() * 6 / 5, Duration.ofMillis(100).toNanos()));
+        return Duration.ofNanos(
+                Math.min(last.toNanos() * 6 / 5, Duration.ofMillis(100).toNanos()));
     }
 
     static void kill(Process process) {
@@ -555,21 +511,18 @@ public final class HaproxyEnvironment implements AutoCloseable {
     }
 
     static void signal(Process process, String name) {
-        Launcher.Result result =
-                Launcher.run(List.of("kill", "-" + name, "" + process.pid()), Map.of(), "");
+        Launcher.Result result = Launcher.run(List.of("kill", "-" + name, "" + process.pid()), Map.of(), "");
         if (result.exit() != 0) {
             throw new IllegalStateException("kill -" + name + ": " + result.err());
         }
     }
 
     private Process spawn(String name, String... command) {
-        var builder =
-                new ProcessBuilder(command)
-                        .directory(directory.toFile())
-                        .redirectErrorStream(true)
-                        .redirectOutput(
-                                ProcessBuilder.Redirect.appendTo(
-                                        directory.resolve(name + ".log").toFile()));
+        var builder = new ProcessBuilder(command)
+                .directory(directory.toFile())
+                .redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.appendTo(
+                        directory.resolve(name + ".log").toFile()));
         Launcher.removeConsulVariables(builder);
         try {
             return builder.start();
@@ -578,14 +531,9 @@ public final class HaproxyEnvironment implements AutoCloseable {
         }
     }
 
-    /**
-     * Returns the tails of the logs of {@code registry-haproxy} and HAProxy, for failure messages.
-     */
+    /** Returns the tails of the logs of {@code registry-haproxy} and HAProxy, for failure messages. */
     String logs() {
-        return "--- registry-haproxy:\n"
-                + tail("registry-haproxy.log")
-                + "--- haproxy:\n"
-                + tail("haproxy.log");
+        return "--- registry-haproxy:\n" + tail("registry-haproxy.log") + "--- haproxy:\n" + tail("haproxy.log");
     }
 
     /** Returns the whole log of {@code registry-haproxy}. */

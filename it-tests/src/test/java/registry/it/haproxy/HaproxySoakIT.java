@@ -32,9 +32,9 @@ import registry.it.haproxy.EchoClient.Protocol;
 import registry.it.haproxy.TrafficAudit.Message;
 
 /**
- * A soak test that runs random deployments, configuration edits, reloads and restarts under load.
- * The load comes from HTTP/1.1, HTTP/2, WebSocket and TCP clients that never retry. {@link
- * TrafficAudit} decides which failures are allowed.
+ * A soak test that runs random deployments, configuration edits, reloads and restarts under load. The load comes from
+ * HTTP/1.1, HTTP/2, WebSocket and TCP clients that never retry. {@link TrafficAudit} decides which failures are
+ * allowed.
  */
 @Tag("soak")
 final class HaproxySoakIT {
@@ -47,7 +47,8 @@ final class HaproxySoakIT {
     private static final String TCP_SERVICE = "db";
     private static final List<String> SERVICES = List.of("shop", "api", TCP_SERVICE);
 
-    @AutoClose private final AgentProcess agent = AgentProcess.agent().start();
+    @AutoClose
+    private final AgentProcess agent = AgentProcess.agent().start();
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     Path tempDir;
@@ -58,9 +59,8 @@ final class HaproxySoakIT {
     private final Map<String, List<EchoBackend>> instances = new HashMap<>();
 
     /**
-     * The instances that have been removed from their service. Unless the test killed them, they
-     * keep running for a while, so that the test can detect requests that HAProxy still sends to
-     * them.
+     * The instances that have been removed from their service. Unless the test killed them, they keep running for a
+     * while, so that the test can detect requests that HAProxy still sends to them.
      */
     private final Deque<EchoBackend> departed = new ArrayDeque<>();
 
@@ -100,11 +100,9 @@ final class HaproxySoakIT {
             }
         } finally {
             site.close();
-            for (EchoBackend backend :
-                    Stream.concat(
-                                    instances.values().stream().flatMap(List::stream),
-                                    departed.stream())
-                            .toList()) {
+            for (EchoBackend backend : Stream.concat(
+                            instances.values().stream().flatMap(List::stream), departed.stream())
+                    .toList()) {
                 backend.close();
             }
         }
@@ -117,8 +115,7 @@ final class HaproxySoakIT {
 
     private void writeConfig(HaproxyEnvironment target) {
         target.writeConfig(
-                "global: [log stdout format iso local0 notice]\ntimeout: {server: %ds}"
-                        .formatted(serverTimeoutSeconds),
+                "global: [log stdout format iso local0 notice]\ntimeout: {server: %ds}".formatted(serverTimeoutSeconds),
                 """
                 frontends:
                   web: {bind: "127.0.0.1:%1$d"}
@@ -138,13 +135,8 @@ final class HaproxySoakIT {
                     bind: 127.0.0.1:%5$d
                     slots: 4
                     drain: %4$ds
-                """
-                        .formatted(
-                                target.frontendPort(),
-                                backendOf("shop"),
-                                canaryPercent,
-                                DRAIN_TIMEOUT.toSeconds(),
-                                tcpPort));
+                """.formatted(
+                        target.frontendPort(), backendOf("shop"), canaryPercent, DRAIN_TIMEOUT.toSeconds(), tcpPort));
     }
 
     private String backendOf(String service) {
@@ -184,8 +176,7 @@ final class HaproxySoakIT {
     /** Randomly adds an instance, removes one, does both, or does nothing. */
     private void deploy(String service) throws IOException {
         List<EchoBackend> running = instancesOf(service);
-        if (running.size() == MIN_INSTANCES
-                || (running.size() < MAX_INSTANCES && random.nextBoolean())) {
+        if (running.size() == MIN_INSTANCES || (running.size() < MAX_INSTANCES && random.nextBoolean())) {
             addInstance(service);
         }
         if (random.nextInt(3) == 0) {
@@ -218,16 +209,10 @@ final class HaproxySoakIT {
             canaries.add(backend.name());
         }
         record("register " + backend.name() + " on port " + port);
-        put(
-                "/v1/agent/service/register",
-                """
+        put("/v1/agent/service/register", """
                 {"ID": "%s", "Name": "%s", "Address": "127.0.0.1", "Port": %d, "Tags": ["%s"]}
-                """
-                        .formatted(
-                                backend.name(),
-                                service,
-                                port,
-                                canaries.contains(backend.name()) ? "canary" : "stable"));
+                """.formatted(
+                        backend.name(), service, port, canaries.contains(backend.name()) ? "canary" : "stable"));
         awaitServing(service);
     }
 
@@ -237,22 +222,22 @@ final class HaproxySoakIT {
 
     private void awaitServing(String service) {
         // A subset with 0 percent is out of service unless the other subset is empty.
-        List<EchoBackend> weighted =
-                instancesOf(service).stream().filter(each -> !hasZeroPercent(each)).toList();
-        Set<Integer> ports =
-                (weighted.isEmpty() ? instancesOf(service) : weighted)
-                        .stream().map(EchoBackend::port).collect(Collectors.toSet());
+        List<EchoBackend> weighted = instancesOf(service).stream()
+                .filter(each -> !hasZeroPercent(each))
+                .toList();
+        Set<Integer> ports = (weighted.isEmpty() ? instancesOf(service) : weighted)
+                .stream().map(EchoBackend::port).collect(Collectors.toSet());
         HaproxyEnvironment.await(
                 () -> site.haproxy().servingPorts(backendOf(service)).equals(ports));
     }
 
     private boolean hasZeroPercent(EchoBackend backend) {
-        return backend.name().startsWith("shop-")
-                && canaryPercent == (canaries.contains(backend.name()) ? 0 : 100);
+        return backend.name().startsWith("shop-") && canaryPercent == (canaries.contains(backend.name()) ? 0 : 100);
     }
 
     private void stopDepartedInstances() throws IOException {
-        while (!departed.isEmpty() && audit.isObservationComplete(departed.peek().name())) {
+        while (!departed.isEmpty()
+                && audit.isObservationComplete(departed.peek().name())) {
             EchoBackend backend = departed.remove();
             backend.close();
             freedPorts.add(backend.port());
@@ -285,9 +270,7 @@ final class HaproxySoakIT {
     }
 
     private void record(String action) {
-        instancesOf("shop").stream()
-                .filter(this::hasZeroPercent)
-                .forEach(backend -> audit.withholding(backend.name()));
+        instancesOf("shop").stream().filter(this::hasZeroPercent).forEach(backend -> audit.withholding(backend.name()));
         history.add(Instant.now() + " " + action);
         if (history.size() > 40) {
             history.remove();
@@ -295,10 +278,9 @@ final class HaproxySoakIT {
     }
 
     private void startClients(ExecutorService clients, String service) {
-        List<Protocol> protocols =
-                service.equals(TCP_SERVICE)
-                        ? List.of(Protocol.TCP)
-                        : List.of(Protocol.HTTP1, Protocol.HTTP2, Protocol.WEBSOCKET);
+        List<Protocol> protocols = service.equals(TCP_SERVICE)
+                ? List.of(Protocol.TCP)
+                : List.of(Protocol.HTTP1, Protocol.HTTP2, Protocol.WEBSOCKET);
         for (Protocol protocol : protocols) {
             for (int count = 0; count < CLIENTS_PER_PROTOCOL; count++) {
                 SplittableRandom clientRandom = random.split();
@@ -311,27 +293,17 @@ final class HaproxySoakIT {
         }
     }
 
-    /**
-     * Opens a connection and sends a random number of messages on it. Stops early if a message
-     * fails.
-     */
+    /** Opens a connection and sends a random number of messages on it. Stops early if a message fails. */
     private void useConnection(Protocol protocol, String service, SplittableRandom clientRandom) {
         Instant connected = Instant.now();
         var message = new Message(protocol, service, connected, connected, null);
-        try (var client =
-                new EchoClient(
-                        protocol,
-                        protocol == Protocol.TCP ? tcpPort : site.frontendPort(),
-                        service)) {
+        try (var client = new EchoClient(protocol, protocol == Protocol.TCP ? tcpPort : site.frontendPort(), service)) {
             String peer = null;
             for (int remaining = clientRandom.nextBoolean() ? 1 : clientRandom.nextInt(600);
                     remaining > 0 && client.isReusable() && !stopped;
                     remaining--) {
                 message = new Message(protocol, service, connected, Instant.now(), peer);
-                String path =
-                        clientRandom.nextInt(50) == 0
-                                ? "/delay/" + clientRandom.nextInt(1_500)
-                                : "/";
+                String path = clientRandom.nextInt(50) == 0 ? "/delay/" + clientRandom.nextInt(1_500) : "/";
                 String instance = client.send(clientRandom.nextBoolean() ? "GET" : "POST", path);
                 audit.succeeded(message, instance);
                 peer = protocol.isTunnel() ? instance : null;
@@ -343,10 +315,7 @@ final class HaproxySoakIT {
         }
     }
 
-    /**
-     * Sleeps for the given time to pace the actions and the clients. No assertion depends on these
-     * pauses.
-     */
+    /** Sleeps for the given time to pace the actions and the clients. No assertion depends on these pauses. */
     private static void pause(int millis) {
         LockSupport.parkNanos(Duration.ofMillis(millis).toNanos());
     }

@@ -16,8 +16,8 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * A client for HAProxy's admin and master sockets that is independent of {@code registry-haproxy}.
- * Commands return an empty response if HAProxy is not running.
+ * A client for HAProxy's admin and master sockets that is independent of {@code registry-haproxy}. Commands return an
+ * empty response if HAProxy is not running.
  */
 record HaproxySocket(Path worker, Path master) {
     private static final int RUNNING = 2;
@@ -58,12 +58,11 @@ record HaproxySocket(Path worker, Path master) {
                 columns = Arrays.asList(line.substring(2).split(" "));
             } else if (!columns.isEmpty() && !line.isBlank()) {
                 String[] fields = line.split(" ");
-                servers.add(
-                        new Server(
-                                fields[columns.indexOf("srv_name")],
-                                Integer.parseInt(fields[columns.indexOf("srv_port")]),
-                                Integer.parseInt(fields[columns.indexOf("srv_op_state")]),
-                                Integer.parseInt(fields[columns.indexOf("srv_admin_state")])));
+                servers.add(new Server(
+                        fields[columns.indexOf("srv_name")],
+                        Integer.parseInt(fields[columns.indexOf("srv_port")]),
+                        Integer.parseInt(fields[columns.indexOf("srv_op_state")]),
+                        Integer.parseInt(fields[columns.indexOf("srv_admin_state")])));
             }
         }
         return servers;
@@ -72,15 +71,13 @@ record HaproxySocket(Path worker, Path master) {
     /** Returns the ports of the servers that can receive new requests. */
     Set<Integer> servingPorts(String backend) {
         Set<Integer> ports = new TreeSet<>();
-        servers(backend).stream()
-                .filter(Server::isServing)
-                .forEach(server -> ports.add(server.port()));
+        servers(backend).stream().filter(Server::isServing).forEach(server -> ports.add(server.port()));
         return ports;
     }
 
     /**
-     * Returns the rows of {@code show stat} as {@code proxy/name}, where {@code name} is {@code
-     * FRONTEND}, {@code BACKEND} or a server name.
+     * Returns the rows of {@code show stat} as {@code proxy/name}, where {@code name} is {@code FRONTEND},
+     * {@code BACKEND} or a server name.
      */
     Set<String> proxies() {
         Set<String> names = new TreeSet<>();
@@ -93,17 +90,13 @@ record HaproxySocket(Path worker, Path master) {
         return names;
     }
 
-    /**
-     * Returns the current number of connections to the server with the given port, or 0 if there is
-     * no such server.
-     */
+    /** Returns the current number of connections to the server with the given port, or 0 if there is no such server. */
     int connections(String backend, int port) {
-        String name =
-                servers(backend).stream()
-                        .filter(server -> server.port() == port)
-                        .map(Server::name)
-                        .findFirst()
-                        .orElse("");
+        String name = servers(backend).stream()
+                .filter(server -> server.port() == port)
+                .map(Server::name)
+                .findFirst()
+                .orElse("");
         for (String line : execute("show stat").split("\n")) {
             String[] fields = line.split(",", -1);
             if (fields.length > 4 && fields[0].equals(backend) && fields[1].equals(name)) {
@@ -127,10 +120,7 @@ record HaproxySocket(Path worker, Path master) {
         return -1;
     }
 
-    /**
-     * Requests a reload through the master socket. The new worker may not be running yet when this
-     * method returns.
-     */
+    /** Requests a reload through the master socket. The new worker may not be running yet when this method returns. */
     void reload() {
         execute(master, "reload");
     }

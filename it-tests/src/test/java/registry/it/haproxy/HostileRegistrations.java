@@ -14,10 +14,9 @@ import registry.it.ProcessStats;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
 
 /**
- * Registers malicious instances that try to inject HAProxy configuration or runtime API commands,
- * or to crash {@code registry-haproxy}. An instance with an invalid address or port must be
- * excluded and reported by the {@code status} command. An instance with an unusual ID but a valid
- * address may be served.
+ * Registers malicious instances that try to inject HAProxy configuration or runtime API commands, or to crash
+ * {@code registry-haproxy}. An instance with an invalid address or port must be excluded and reported by the
+ * {@code status} command. An instance with an unusual ID but a valid address may be served.
  */
 record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -64,10 +63,10 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
     /**
      * The result of an attack.
      *
-     * @param injections descriptions of the unexpected listeners, proxies, servers and
-     *     configuration lines. The list also has an entry if {@code registry-haproxy} has exited.
-     * @param unreported the IDs of the invalid instances that the registry accepted but the {@code
-     *     status} command does not list
+     * @param injections descriptions of the unexpected listeners, proxies, servers and configuration lines. The list
+     *     also has an entry if {@code registry-haproxy} has exited.
+     * @param unreported the IDs of the invalid instances that the registry accepted but the {@code status} command does
+     *     not list
      * @param lostBackends the number of valid backends that HAProxy no longer serves
      */
     record Outcome(
@@ -83,8 +82,7 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
      * Registers malicious instances while HAProxy is under load, and reports their effects.
      *
      * @param rate the load in requests per second
-     * @param generated the number of randomly generated instances to register in addition to a
-     *     fixed set
+     * @param generated the number of randomly generated instances to register in addition to a fixed set
      */
     Outcome attack(int rate, int generated) {
         int injectedPort = registry.it.Ports.free(1)[0];
@@ -123,27 +121,22 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
             List<String> unreported = unreportedIds(invalidIds);
             int lost = validInstances.size() - site.countServed(validInstances);
             return new Outcome(
-                    rejected,
-                    invalidIds.size(),
-                    injections,
-                    unreported,
-                    lost,
-                    firstRequestMillis,
-                    load.failed());
+                    rejected, invalidIds.size(), injections, unreported, lost, firstRequestMillis, load.failed());
         }
     }
 
     /**
-     * Polls the {@code status} command for up to 60 seconds, and returns the IDs that it still does
-     * not list. The command can lag behind HAProxy, because it reads a report that is written only
-     * at the end of a reconciliation pass.
+     * Polls the {@code status} command for up to 60 seconds, and returns the IDs that it still does not list. The
+     * command can lag behind HAProxy, because it reads a report that is written only at the end of a reconciliation
+     * pass.
      */
     private List<String> unreportedIds(List<String> ids) {
         long deadline = System.nanoTime() + WAIT_TIMEOUT.toNanos();
         while (true) {
             String status = site.status().out();
-            List<String> unreported =
-                    ids.stream().filter(id -> !status.contains("/" + printable(id))).toList();
+            List<String> unreported = ids.stream()
+                    .filter(id -> !status.contains("/" + printable(id)))
+                    .toList();
             if (unreported.isEmpty() || System.nanoTime() > deadline) {
                 return unreported;
             }
@@ -173,9 +166,7 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
         for (int number = 0; number < generated; number++) {
             var text = new StringBuilder();
             for (int fragmentCount = random.nextInt(2, 6); fragmentCount > 0; fragmentCount--) {
-                text.append(
-                        FRAGMENTS[random.nextInt(FRAGMENTS.length)].replace(
-                                "%d", "" + injectedPort));
+                text.append(FRAGMENTS[random.nextInt(FRAGMENTS.length)].replace("%d", "" + injectedPort));
             }
             int port = random.nextInt(4) == 0 ? random.nextInt(-70_000, 140_000) : 80;
             // Append a question mark, so that the random text can never form a valid address.
@@ -200,17 +191,15 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
     }
 
     /**
-     * Registers the same service ID on two external nodes through the catalog API, with the port of
-     * a valid backend but different addresses. Returns the number of rejected registrations.
+     * Registers the same service ID on two external nodes through the catalog API, with the port of a valid backend but
+     * different addresses. Returns the number of rejected registrations.
      */
     private int registerDuplicateId(int port) {
         int rejected = 0;
         for (int node = 1; node <= 2; node++) {
             String address = "127.0.0.8" + node;
-            Map<String, Object> service =
-                    Map.of("ID", "twice", "Service", "web", "Address", address, "Port", port);
-            Map<String, Object> entry =
-                    Map.of("Node", "twice-" + node, "Address", address, "Service", service);
+            Map<String, Object> service = Map.of("ID", "twice", "Service", "web", "Address", address, "Port", port);
+            Map<String, Object> entry = Map.of("Node", "twice-" + node, "Address", address, "Service", service);
             rejected += put("/v1/catalog/register", entry) ? 0 : 1;
         }
         return rejected;
@@ -218,10 +207,10 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
 
     private boolean put(String path, Object body) {
         try {
-            var response =
-                    HaproxyEnvironment.tryPut(site.agent(), path, JSON.writeValueAsString(body));
+            var response = HaproxyEnvironment.tryPut(site.agent(), path, JSON.writeValueAsString(body));
             if (!response.isOk()) {
-                System.err.println("rejected by the registry: " + response.text().strip());
+                System.err.println(
+                        "rejected by the registry: " + response.text().strip());
             }
             return response.isOk();
         } catch (JsonProcessingException e) {
@@ -229,10 +218,7 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
         }
     }
 
-    /**
-     * Returns the first 40 characters of an ID, with Java-style escapes as in the output of {@code
-     * status}.
-     */
+    /** Returns the first 40 characters of an ID, with Java-style escapes as in the output of {@code status}. */
     private static String printable(String id) {
         var text = new StringBuilder();
         for (char c : id.substring(0, Math.min(40, id.length())).toCharArray()) {
@@ -241,11 +227,7 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
                 case '\r' -> text.append("\\r");
                 case '\t' -> text.append("\\t");
                 case '\\' -> text.append("\\\\");
-                default ->
-                        text.append(
-                                c >= ' ' && c < 127
-                                        ? Character.toString(c)
-                                        : "\\u%04x".formatted((int) c));
+                default -> text.append(c >= ' ' && c < 127 ? Character.toString(c) : "\\u%04x".formatted((int) c));
             }
         }
         return text.toString();

@@ -21,9 +21,14 @@ import registry.testsupport.RequiresPrograms;
 final class KvPrimaryIT {
     private static final String KEY = "/v1/kv/mysql/master/shop";
 
-    @TempDir private Path directory;
-    @AutoClose private final EchoBackend first = new EchoBackend("first", Ports.free(1)[0]);
-    @AutoClose private final EchoBackend second = new EchoBackend("second", Ports.free(1)[0]);
+    @TempDir
+    private Path directory;
+
+    @AutoClose
+    private final EchoBackend first = new EchoBackend("first", Ports.free(1)[0]);
+
+    @AutoClose
+    private final EchoBackend second = new EchoBackend("second", Ports.free(1)[0]);
 
     KvPrimaryIT() throws IOException {}
 
@@ -41,20 +46,15 @@ final class KvPrimaryIT {
         String services = block("yaml");
         try (AgentProcess agent =
                 AgentProcess.agent().arguments("-config-file=" + watches).prepare()) {
-            String environment =
-                    "set -eu\nexport CONSUL_HTTP_ADDR=%s PATH=%s:$PATH"
-                            .formatted(agent.http(), Launcher.registry().getParent());
+            String environment = "set -eu\nexport CONSUL_HTTP_ADDR=%s PATH=%s:$PATH"
+                    .formatted(agent.http(), Launcher.registry().getParent());
             Files.writeString(script, block("sh example").replace("set -eu", environment));
             assertThat(script.toFile().setExecutable(true)).isTrue();
             agent.restart();
-            try (HaproxyEnvironment site =
-                    HaproxyEnvironment.start(
-                            directory,
-                            agent,
-                            each ->
-                                    each.writeConfig(
-                                            "",
-                                            services.replace("3306", "" + each.frontendPort())))) {
+            try (HaproxyEnvironment site = HaproxyEnvironment.start(
+                    directory,
+                    agent,
+                    each -> each.writeConfig("", services.replace("3306", "" + each.frontendPort())))) {
                 site.put(agent, KEY, "127.0.0.1:" + first.port());
                 awaitPrimary(site, first);
                 try (var client = new EchoClient(Protocol.TCP, site.frontendPort(), "")) {
@@ -63,19 +63,18 @@ final class KvPrimaryIT {
                     awaitPrimary(site, second);
                     assertThatIOException().isThrownBy(client::ping);
                 }
-                assertThat(agent.cli("kv", "delete", "mysql/master/shop").exit()).isZero();
-                HaproxyEnvironment.await(
-                        () -> site.report().contains("\"problem\": \"shop-primary: no writer"));
+                assertThat(agent.cli("kv", "delete", "mysql/master/shop").exit())
+                        .isZero();
+                HaproxyEnvironment.await(() -> site.report().contains("\"problem\": \"shop-primary: no writer"));
             }
         }
     }
 
     private static void awaitPrimary(HaproxyEnvironment site, EchoBackend primary) {
-        await().ignoreExceptions()
-                .until(() -> {
-                    try (var client = new EchoClient(Protocol.TCP, site.frontendPort(), "")) {
-                        return client.ping().equals(primary.name());
-                    }
-                });
+        await().ignoreExceptions().until(() -> {
+            try (var client = new EchoClient(Protocol.TCP, site.frontendPort(), "")) {
+                return client.ping().equals(primary.name());
+            }
+        });
     }
 }

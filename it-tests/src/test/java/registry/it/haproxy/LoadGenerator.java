@@ -24,10 +24,9 @@ import java.util.stream.Collectors;
 import org.awaitility.Awaitility;
 
 /**
- * An open-loop HTTP load generator, which sends GET requests at a fixed rate without waiting for
- * earlier responses. Half of the requests open a new connection, and the other half reuse an idle
- * keep-alive connection if there is one. Requests are never retried. Latency is measured from the
- * scheduled start of a request to avoid coordinated omission.
+ * An open-loop HTTP load generator, which sends GET requests at a fixed rate without waiting for earlier responses.
+ * Half of the requests open a new connection, and the other half reuse an idle keep-alive connection if there is one.
+ * Requests are never retried. Latency is measured from the scheduled start of a request to avoid coordinated omission.
  */
 final class LoadGenerator implements AutoCloseable {
     private static final int TIMEOUT_MILLIS = 20_000;
@@ -46,8 +45,8 @@ final class LoadGenerator implements AutoCloseable {
      * The result of one request.
      *
      * @param scheduledNanos the {@link System#nanoTime} at which the request was scheduled to start
-     * @param failure the kind of failure, such as {@code status-503} or {@code read-timeout}, or an
-     *     empty string if the response was complete and had status 200
+     * @param failure the kind of failure, such as {@code status-503} or {@code read-timeout}, or an empty string if the
+     *     response was complete and had status 200
      */
     record Sample(long scheduledNanos, long latencyNanos, String text, String failure) {
         boolean isSuccess() {
@@ -84,9 +83,7 @@ final class LoadGenerator implements AutoCloseable {
         }
     }
 
-    /**
-     * Sends one request on a new connection, and measures its latency from {@code scheduledNanos}.
-     */
+    /** Sends one request on a new connection, and measures its latency from {@code scheduledNanos}. */
     static Sample send(InetSocketAddress target, long scheduledNanos) {
         return send(target, scheduledNanos, null);
     }
@@ -94,8 +91,8 @@ final class LoadGenerator implements AutoCloseable {
     /**
      * Sends one request.
      *
-     * @param idle the pool of keep-alive connections to take from and return to, or null to use a
-     *     new connection and close it
+     * @param idle the pool of keep-alive connections to take from and return to, or null to use a new connection and
+     *     close it
      */
     private static Sample send(InetSocketAddress target, long scheduledNanos, Queue<Socket> idle) {
         String stage = "connect";
@@ -112,9 +109,7 @@ final class LoadGenerator implements AutoCloseable {
             socket.getOutputStream().write((REQUEST + end).getBytes(US_ASCII));
             stage = reused ? "kept-read" : "read";
             String response = read(socket.getInputStream());
-            if (idle == null
-                    || !isComplete(response)
-                    || response.contains("\r\nconnection: close")) {
+            if (idle == null || !isComplete(response) || response.contains("\r\nconnection: close")) {
                 socket.close();
             } else {
                 idle.add(socket);
@@ -170,9 +165,9 @@ final class LoadGenerator implements AutoCloseable {
     }
 
     /**
-     * Blocks while the load runs for about the given time. Instead of sleeping, this method waits
-     * until the corresponding number of requests has been sent. For example, at 200 requests per
-     * second, a time of two seconds means 400 more requests.
+     * Blocks while the load runs for about the given time. Instead of sleeping, this method waits until the
+     * corresponding number of requests has been sent. For example, at 200 requests per second, a time of two seconds
+     * means 400 more requests.
      */
     void runFor(Duration time) {
         int until = sent() + (int) Math.ceil(perSecond * time.toMillis() / 1000.0);
@@ -184,8 +179,7 @@ final class LoadGenerator implements AutoCloseable {
     }
 
     /**
-     * Returns the earliest time after {@code from} at which a successful response with the body
-     * {@code text} arrived.
+     * Returns the earliest time after {@code from} at which a successful response with the body {@code text} arrived.
      */
     OptionalLong firstResponseWith(String text, long from) {
         return samples.stream()
@@ -214,9 +208,7 @@ final class LoadGenerator implements AutoCloseable {
     Map<String, Long> failures() {
         return samples.stream()
                 .filter(sample -> !sample.isSuccess())
-                .collect(
-                        Collectors.groupingBy(
-                                Sample::failure, TreeMap::new, Collectors.counting()));
+                .collect(Collectors.groupingBy(Sample::failure, TreeMap::new, Collectors.counting()));
     }
 
     int failed() {
@@ -229,12 +221,11 @@ final class LoadGenerator implements AutoCloseable {
      * @param quantile the quantile to return, from 0 to 1
      */
     double latencyMillis(double quantile) {
-        double[] sorted =
-                samples.stream()
-                        .filter(Sample::isSuccess)
-                        .mapToDouble(sample -> sample.latencyNanos() / 1e6)
-                        .sorted()
-                        .toArray();
+        double[] sorted = samples.stream()
+                .filter(Sample::isSuccess)
+                .mapToDouble(sample -> sample.latencyNanos() / 1e6)
+                .sorted()
+                .toArray();
         return Measurements.quantile(sorted, quantile);
     }
 

@@ -21,7 +21,8 @@ final class Measurements {
     }
 
     static double quantile(List<Double> values, double fraction) {
-        double[] sorted = values.stream().mapToDouble(Double::doubleValue).sorted().toArray();
+        double[] sorted =
+                values.stream().mapToDouble(Double::doubleValue).sorted().toArray();
         return quantile(sorted, fraction);
     }
 

@@ -35,51 +35,46 @@ import registry.it.AgentProcess;
 import registry.it.Ports;
 
 /**
- * Tests the HAProxy configuration in {@code docs/guides/haproxy-databases.md}. Patroni fails over
- * between two PostgreSQL servers while clients write through HAProxy. The test then uses HAProxy's
- * log to verify that connections were opened only to a server that was up, and that they were
- * closed promptly when that server went down. The cluster must be reported as healthy while it has
- * a primary and a replica, and as down while it has no primary.
+ * Tests the HAProxy configuration in {@code docs/guides/haproxy-databases.md}. Patroni fails over between two
+ * PostgreSQL servers while clients write through HAProxy. The test then uses HAProxy's log to verify that connections
+ * were opened only to a server that was up, and that they were closed promptly when that server went down. The cluster
+ * must be reported as healthy while it has a primary and a replica, and as down while it has no primary.
  */
 @Tag("soak")
 final class PatroniIT {
     private static final int POOL_SIZE = 8;
 
     /**
-     * The number of clients that open a new connection for each write. They test where HAProxy
-     * routes new connections.
+     * The number of clients that open a new connection for each write. They test where HAProxy routes new connections.
      */
     private static final int RECONNECTING_CLIENTS = 2;
 
     private static final long CLOSE_DEADLINE_MILLIS = 1_000;
 
     /**
-     * The tolerance for comparing the start time of a connection with the time of a server state
-     * change. HAProxy may take the two timestamps in different threads, and each thread has its own
-     * clock.
+     * The tolerance for comparing the start time of a connection with the time of a server state change. HAProxy may
+     * take the two timestamps in different threads, and each thread has its own clock.
      */
     private static final long CLOCK_MARGIN_MILLIS = 50;
 
-    private static final String LOGGING =
-            """
+    private static final String LOGGING = """
             global: [log stdout format iso local0]
             defaults: [log global, 'log-format "connection %s %Ts%ms %Tw %Tc %Tt"']
             """;
-    private static final Pattern CONNECTION =
-            Pattern.compile("connection (srv\\d+) (\\d+) (\\d+) (\\d+) \\+?(\\d+)");
-    private static final Pattern STATE_CHANGE =
-            Pattern.compile(
-                    "(?m)^(\\d{4}-\\S+) Server postgres/(srv\\d+) is (UP, reason: Layer7 check passed|DOWN|going DOWN)");
+    private static final Pattern CONNECTION = Pattern.compile("connection (srv\\d+) (\\d+) (\\d+) (\\d+) \\+?(\\d+)");
+    private static final Pattern STATE_CHANGE = Pattern.compile(
+            "(?m)^(\\d{4}-\\S+) Server postgres/(srv\\d+) is (UP, reason: Layer7 check passed|DOWN|going DOWN)");
 
-    @AutoClose private final AgentProcess agent = AgentProcess.agent().start();
-    @TempDir Path tempDir;
+    @AutoClose
+    private final AgentProcess agent = AgentProcess.agent().start();
+
+    @TempDir
+    Path tempDir;
+
     private final int[] ports = Ports.free(2);
     private final int restPort = ports[1];
 
-    /**
-     * The address of the Patroni member that accepted each client's last write, keyed by client
-     * number.
-     */
+    /** The address of the Patroni member that accepted each client's last write, keyed by client number. */
     private final Map<Integer, String> lastWrite = new ConcurrentHashMap<>();
 
     private final Queue<String> replicaConnections = new ConcurrentLinkedQueue<>();
@@ -90,15 +85,10 @@ final class PatroniIT {
         String recipe = recipe();
         try (var first = new PatroniMember(tempDir, "127.0.0.11", ports[0], restPort, agent);
                 var second = new PatroniMember(tempDir, "127.0.0.12", ports[0], restPort, agent);
-                HaproxyEnvironment site =
-                        HaproxyEnvironment.start(
-                                tempDir,
-                                agent,
-                                it ->
-                                        it.writeConfig(
-                                                LOGGING,
-                                                recipe.replace(
-                                                        ":5432", ":" + it.frontendPort())))) {
+                HaproxyEnvironment site = HaproxyEnvironment.start(
+                        tempDir,
+                        agent,
+                        it -> it.writeConfig(LOGGING, recipe.replace(":5432", ":" + it.frontendPort())))) {
             try (ExecutorService clients = Executors.newVirtualThreadPerTaskExecutor()) {
                 try {
                     first.start();
@@ -121,16 +111,13 @@ final class PatroniIT {
     }
 
     private String recipe() throws IOException {
-        String document =
-                Files.readString(Path.of("../docs/guides/haproxy-databases.md"))
-                        .split("## Set up PostgreSQL failover with Patroni", 2)[1];
+        String document = Files.readString(Path.of("../docs/guides/haproxy-databases.md"))
+                .split("## Set up PostgreSQL failover with Patroni", 2)[1];
         int start = document.indexOf("\nservices:") + 1;
-        return document.substring(start, document.indexOf("```", start))
-                .replace("port 8008", "port " + restPort);
+        return document.substring(start, document.indexOf("```", start)).replace("port 8008", "port " + restPort);
     }
 
-    private void failOver(HaproxyEnvironment site, PatroniMember first, PatroniMember second)
-            throws Exception {
+    private void failOver(HaproxyEnvironment site, PatroniMember first, PatroniMember second) throws Exception {
         awaitWritesOn(first);
         startAsReplica(site, second);
 
@@ -148,14 +135,11 @@ final class PatroniIT {
         site.killRegistryHaproxy();
         site.startRegistryHaproxy();
         HaproxyEnvironment.await(site::hasRegistryHaproxyStarted);
-        String request =
-                "{\"leader\": \"%s\", \"candidate\": \"%s\"}"
-                        .formatted(second.address(), first.address());
+        String request = "{\"leader\": \"%s\", \"candidate\": \"%s\"}".formatted(second.address(), first.address());
         await().pollInterval(Duration.ofSeconds(1))
                 .ignoreExceptions()
-                .until(() ->
-                        callPatroni(first, "GET", "/primary", "")
-                                || callPatroni(second, "POST", "/switchover", request));
+                .until(() -> callPatroni(first, "GET", "/primary", "")
+                        || callPatroni(second, "POST", "/switchover", request));
         awaitWritesOn(first);
         awaitReplica(site, second);
 
@@ -163,7 +147,8 @@ final class PatroniIT {
         assertThat(callPatroni(second, "PATCH", "/config", "{\"pause\": true}")).isTrue();
         first.kill();
         awaitHealth("down");
-        assertThat(callPatroni(second, "PATCH", "/config", "{\"pause\": false}")).isTrue();
+        assertThat(callPatroni(second, "PATCH", "/config", "{\"pause\": false}"))
+                .isTrue();
         awaitWritesOn(second);
     }
 
@@ -175,14 +160,11 @@ final class PatroniIT {
     /** Waits until the member is a replica, HAProxy has dropped it, and nothing is reported. */
     private void awaitReplica(HaproxyEnvironment site, PatroniMember member) {
         await().ignoreExceptions()
-                .until(() ->
-                        callPatroni(member, "GET", "/replica?lag=1MB", "")
-                                && !isInHaproxy(site, member));
+                .until(() -> callPatroni(member, "GET", "/replica?lag=1MB", "") && !isInHaproxy(site, member));
         awaitHealth("healthy");
     }
 
-    private static boolean isInHaproxy(HaproxyEnvironment site, PatroniMember member)
-            throws IOException {
+    private static boolean isInHaproxy(HaproxyEnvironment site, PatroniMember member) throws IOException {
         return Json.tree(site.report().getBytes(UTF_8))
                 .at("/services/0/servers")
                 .valueStream()
@@ -191,28 +173,25 @@ final class PatroniIT {
 
     private void awaitHealth(String state) {
         await().untilAsserted(() -> {
-            JsonNode summary =
-                    Json.tree(
-                            agent.client().get("/v1/health/summary", Duration.ofMinutes(1)).body());
+            JsonNode summary = Json.tree(agent.client()
+                    .get("/v1/health/summary", Duration.ofMinutes(1))
+                    .body());
             assertThat(summary.path("State").asText()).as("%s", summary).isEqualTo(state);
         });
     }
 
     private boolean callPatroni(PatroniMember member, String method, String path, String body)
             throws IOException, InterruptedException {
-        try (var client =
-                new RegistryClient(
-                        URI.create("http://" + member.address() + ":" + restPort), null)) {
-            return client.send(method, path, body.getBytes(UTF_8), Duration.ofMinutes(1)).isOk();
+        try (var client = new RegistryClient(URI.create("http://" + member.address() + ":" + restPort), null)) {
+            return client.send(method, path, body.getBytes(UTF_8), Duration.ofMinutes(1))
+                    .isOk();
         }
     }
 
     private void awaitWritesOn(PatroniMember primary) {
         lastWrite.clear();
         await().untilAsserted(() ->
-                assertThat(List.copyOf(lastWrite.values()))
-                        .hasSize(POOL_SIZE)
-                        .containsOnly(primary.address()));
+                assertThat(List.copyOf(lastWrite.values())).hasSize(POOL_SIZE).containsOnly(primary.address()));
     }
 
     private static boolean createTable(HaproxyEnvironment site) throws IOException {
@@ -223,20 +202,17 @@ final class PatroniIT {
     }
 
     /**
-     * Inserts rows through HAProxy until the test ends. Most clients keep their connection open and
-     * reconnect only after an error, as a connection pool does. The last {@code
-     * RECONNECTING_CLIENTS} clients open a new connection for each write.
+     * Inserts rows through HAProxy until the test ends. Most clients keep their connection open and reconnect only
+     * after an error, as a connection pool does. The last {@code RECONNECTING_CLIENTS} clients open a new connection
+     * for each write.
      */
     private void write(int client, int port) {
-        String insert =
-                "insert into writes values (" + client + ") returning host(inet_server_addr())";
+        String insert = "insert into writes values (" + client + ") returning host(inet_server_addr())";
         while (!stopped) {
             try (var connection = new PostgresConnection(port)) {
                 if (connection.query("select pg_is_in_recovery()").equals("t")) {
                     replicaConnections.add(
-                            OffsetDateTime.now(ZoneOffset.UTC)
-                                    + " "
-                                    + connection.query("select inet_server_addr()"));
+                            OffsetDateTime.now(ZoneOffset.UTC) + " " + connection.query("select inet_server_addr()"));
                 }
                 do {
                     lastWrite.put(client, connection.query(insert));
@@ -258,19 +234,14 @@ final class PatroniIT {
         List<Long> closeDelays = new ArrayList<>();
         List<MatchResult> connections = CONNECTION.matcher(log).results().toList();
         for (MatchResult connection : connections) {
-            TreeMap<Long, Boolean> stateChanges =
-                    isUp.getOrDefault(connection.group(1), new TreeMap<>());
+            TreeMap<Long, Boolean> stateChanges = isUp.getOrDefault(connection.group(1), new TreeMap<>());
             long accepted = Long.parseLong(connection.group(2));
-            long opened =
-                    accepted
-                            + Long.parseLong(connection.group(3))
-                            + Long.parseLong(connection.group(4));
+            long opened = accepted + Long.parseLong(connection.group(3)) + Long.parseLong(connection.group(4));
             long closed = accepted + Long.parseLong(connection.group(5));
             Long from = stateChanges.floorKey(opened - CLOCK_MARGIN_MILLIS);
-            assertThat(
-                            stateChanges
-                                    .subMap(from == null ? 0 : from, opened + CLOCK_MARGIN_MILLIS)
-                                    .values())
+            assertThat(stateChanges
+                            .subMap(from == null ? 0 : from, opened + CLOCK_MARGIN_MILLIS)
+                            .values())
                     .as(
                             "state of the member at the start of \"%s\", state changes %s",
                             connection.group(), stateChanges)
@@ -280,8 +251,7 @@ final class PatroniIT {
                     .findFirst()
                     .ifPresent(down -> closeDelays.add(closed - down.getKey()));
         }
-        System.out.printf(
-                "connections=%d closed_after_mark_millis=%s%n", connections.size(), closeDelays);
+        System.out.printf("connections=%d closed_after_mark_millis=%s%n", connections.size(), closeDelays);
         assertThat(closeDelays).isNotEmpty().allMatch(delay -> delay <= CLOSE_DEADLINE_MILLIS);
     }
 }

@@ -20,16 +20,13 @@ final class PatroniMember implements AutoCloseable {
     private Process patroni;
 
     /**
-     * Creates the member's directory and writes its Patroni configuration, without starting
-     * Patroni. All members use the same ports on different loopback addresses.
+     * Creates the member's directory and writes its Patroni configuration, without starting Patroni. All members use
+     * the same ports on different loopback addresses.
      */
-    PatroniMember(Path parent, String address, int port, int restPort, AgentProcess agent)
-            throws IOException {
+    PatroniMember(Path parent, String address, int port, int restPort, AgentProcess agent) throws IOException {
         this.directory = Files.createDirectory(parent.resolve(address));
         this.address = address;
-        Files.writeString(
-                directory.resolve("patroni.yaml"),
-                """
+        Files.writeString(directory.resolve("patroni.yaml"), """
                 scope: postgres
                 name: "%1$s"
                 restapi: {listen: "%1$s:%3$d", connect_address: "%1$s:%3$d"}
@@ -47,8 +44,8 @@ final class PatroniMember implements AutoCloseable {
                   authentication: {superuser: {username: postgres}, replication: {username: postgres}}
                   pg_hba: [host all all 127.0.0.0/8 trust, host replication all 127.0.0.0/8 trust]
                   parameters: {unix_socket_directories: "", fsync: "off", shared_buffers: 16MB, wal_keep_size: 256MB}
-                """
-                        .formatted(address, port, restPort, agent.http(), directory, binaries()));
+                """.formatted(
+                        address, port, restPort, agent.http(), directory, binaries()));
     }
 
     private static Path binaries() throws IOException {
@@ -69,12 +66,11 @@ final class PatroniMember implements AutoCloseable {
             command.addAll(List.of("unshare", "--user", "--map-user=65534", "--map-group=65534"));
         }
         command.addAll(List.of("patroni", directory.resolve("patroni.yaml").toString()));
-        var builder =
-                new ProcessBuilder(command).directory(directory.toFile()).redirectErrorStream(true);
+        var builder = new ProcessBuilder(command).directory(directory.toFile()).redirectErrorStream(true);
         Launcher.removeConsulVariables(builder);
-        patroni =
-                builder.redirectOutput(Redirect.appendTo(directory.resolve("log").toFile()))
-                        .start();
+        patroni = builder.redirectOutput(
+                        Redirect.appendTo(directory.resolve("log").toFile()))
+                .start();
     }
 
     /** Kills only Patroni. PostgreSQL keeps running in its current role. */
@@ -88,8 +84,7 @@ final class PatroniMember implements AutoCloseable {
         Path pidFile = directory.resolve("data/postmaster.pid");
         if (Files.exists(pidFile)) {
             ProcessHandle.of(Long.parseLong(Files.readAllLines(pidFile).getFirst()))
-                    .filter(process ->
-                            process.info().commandLine().orElse("").contains(directory.toString()))
+                    .filter(process -> process.info().commandLine().orElse("").contains(directory.toString()))
                     .ifPresent(postmaster -> {
                         List<ProcessHandle> children = postmaster.descendants().toList();
                         postmaster.destroyForcibly();

@@ -9,16 +9,13 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 
-/**
- * A minimal PostgreSQL client that supports only protocol version 3.0, trust authentication and
- * simple queries.
- */
+/** A minimal PostgreSQL client that supports only protocol version 3.0, trust authentication and simple queries. */
 final class PostgresConnection implements AutoCloseable {
     private static final int PROTOCOL_VERSION = 3 << 16;
 
     /**
-     * The offset of the first value in the body of a DataRow message. The value follows the column
-     * count (2 bytes) and its own length (4 bytes).
+     * The offset of the first value in the body of a DataRow message. The value follows the column count (2 bytes) and
+     * its own length (4 bytes).
      */
     private static final int FIRST_VALUE_OFFSET = 6;
 
@@ -32,11 +29,10 @@ final class PostgresConnection implements AutoCloseable {
             in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
             byte[] parameters = "user\0postgres\0\0".getBytes(UTF_8);
             int length = 8 + parameters.length;
-            exchange(
-                    ByteBuffer.allocate(length)
-                            .putInt(length)
-                            .putInt(PROTOCOL_VERSION)
-                            .put(parameters));
+            exchange(ByteBuffer.allocate(length)
+                    .putInt(length)
+                    .putInt(PROTOCOL_VERSION)
+                    .put(parameters));
         } catch (IOException e) {
             socket.close();
             throw e;
@@ -44,16 +40,15 @@ final class PostgresConnection implements AutoCloseable {
     }
 
     /**
-     * Runs a statement and returns the value in the last row of the result, or an empty string if
-     * there are no rows. The result must have at most one column.
+     * Runs a statement and returns the value in the last row of the result, or an empty string if there are no rows.
+     * The result must have at most one column.
      */
     String query(String sql) throws IOException {
         byte[] text = (sql + "\0").getBytes(UTF_8);
-        return exchange(
-                ByteBuffer.allocate(5 + text.length)
-                        .put((byte) 'Q')
-                        .putInt(4 + text.length)
-                        .put(text));
+        return exchange(ByteBuffer.allocate(5 + text.length)
+                .put((byte) 'Q')
+                .putInt(4 + text.length)
+                .put(text));
     }
 
     private String exchange(ByteBuffer message) throws IOException {
@@ -63,13 +58,7 @@ final class PostgresConnection implements AutoCloseable {
             int type = in.readUnsignedByte();
             byte[] body = in.readNBytes(in.readInt() - 4);
             switch (type) {
-                case 'D' ->
-                        value =
-                                new String(
-                                        body,
-                                        FIRST_VALUE_OFFSET,
-                                        body.length - FIRST_VALUE_OFFSET,
-                                        UTF_8);
+                case 'D' -> value = new String(body, FIRST_VALUE_OFFSET, body.length - FIRST_VALUE_OFFSET, UTF_8);
                 case 'E' -> throw new IOException(new String(body, UTF_8).replace('\0', ' '));
                 case 'Z' -> {
                     return value;

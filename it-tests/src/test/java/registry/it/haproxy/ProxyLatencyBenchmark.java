@@ -12,12 +12,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Measures the latency that HAProxy adds. One client sends sequential requests, alternating between
- * batches that go directly to the backend and batches that go through HAProxy.
+ * Measures the latency that HAProxy adds. One client sends sequential requests, alternating between batches that go
+ * directly to the backend and batches that go through HAProxy.
  */
 record ProxyLatencyBenchmark(HaproxyEnvironment site) {
-    private static final byte[] KEEP_ALIVE_REQUEST =
-            "GET / HTTP/1.1\r\nHost: web\r\n\r\n".getBytes(US_ASCII);
+    private static final byte[] KEEP_ALIVE_REQUEST = "GET / HTTP/1.1\r\nHost: web\r\n\r\n".getBytes(US_ASCII);
 
     /** The median latencies in milliseconds. */
     record Latencies(double direct, double proxied) {
@@ -43,8 +42,7 @@ record ProxyLatencyBenchmark(HaproxyEnvironment site) {
             directMedians.add(medianLatencyMillis(backendPort, newConnections, batchSize));
             proxiedMedians.add(medianLatencyMillis(site.frontendPort(), newConnections, batchSize));
         }
-        return new Latencies(
-                Measurements.median(directMedians), Measurements.median(proxiedMedians));
+        return new Latencies(Measurements.median(directMedians), Measurements.median(proxiedMedians));
     }
 
     private static double medianLatencyMillis(int port, boolean newConnections, int batchSize) {

@@ -20,16 +20,15 @@ import registry.testsupport.RequiresPrograms;
 /** Tests the health summary while HAProxy rejects a new configuration. */
 @RequiresPrograms("haproxy")
 final class RejectedConfigurationIT {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     private final List<HttpServer> backends = new ArrayList<>();
 
     @BeforeEach
     void startBackends() throws IOException {
         while (backends.size() < 10) {
-            backends.add(
-                    HttpServer.create(
-                            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0));
+            backends.add(HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0));
             backends.getLast().start();
         }
     }
@@ -42,14 +41,10 @@ final class RejectedConfigurationIT {
     @Test
     void reportsInstancesWithoutSlotUntilConfigurationIsFixed() throws Exception {
         try (AgentProcess agent = AgentProcess.agent().start();
-                HaproxyEnvironment site =
-                        HaproxyEnvironment.start(
-                                directory,
-                                agent,
-                                created -> {
-                                    register(created, 1);
-                                    configure(created, "");
-                                })) {
+                HaproxyEnvironment site = HaproxyEnvironment.start(directory, agent, created -> {
+                    register(created, 1);
+                    configure(created, "");
+                })) {
             HaproxyEnvironment.await(site::isInSync);
             configure(site, ", backend: [http-request nonsense]");
             site.reloadRegistryHaproxy();
@@ -60,8 +55,7 @@ final class RejectedConfigurationIT {
                 register(site, number);
             }
             await().untilAsserted(() ->
-                    assertThat(summary(agent))
-                            .contains("no traffic reaches at least 2 instances (n1/web"));
+                    assertThat(summary(agent)).contains("no traffic reaches at least 2 instances (n1/web"));
 
             configure(site, "");
             site.reloadRegistryHaproxy();
@@ -72,8 +66,7 @@ final class RejectedConfigurationIT {
     private static void configure(HaproxyEnvironment site, String settings) {
         site.writeConfig(
                 "",
-                "services:\n  web: {bind: \"127.0.0.1:%d\", slots: 8%s}\n"
-                        .formatted(site.frontendPort(), settings));
+                "services:\n  web: {bind: \"127.0.0.1:%d\", slots: 8%s}\n".formatted(site.frontendPort(), settings));
     }
 
     private void register(HaproxyEnvironment site, int number) {

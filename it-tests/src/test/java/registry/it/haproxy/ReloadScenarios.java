@@ -14,26 +14,24 @@ import registry.it.Ports;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
 
 /**
- * Scenarios for configuration changes that require a reload, and for HAProxy restarts that {@code
- * registry-haproxy} did not initiate.
+ * Scenarios for configuration changes that require a reload, and for HAProxy restarts that {@code registry-haproxy} did
+ * not initiate.
  */
 record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
     private static final int MAX_EXTRA_SERVICES = 6;
     private static final int REQUEST_COUNT = 60;
 
     /**
-     * The result of {@code runBursts}. A burst is a series of configuration changes in quick
-     * succession.
+     * The result of {@code runBursts}. A burst is a series of configuration changes in quick succession.
      *
-     * @param errors a description of each burst after which HAProxy did not end up with the final
-     *     configuration
+     * @param errors a description of each burst after which HAProxy did not end up with the final configuration
      * @param reloads the total number of HAProxy reloads
      */
     record BurstResult(List<String> errors, int reloads, int failed, String failures) {}
 
     /**
-     * Runs bursts of configuration changes under load. Each burst writes two to six configurations
-     * up to 120 ms apart, and sends SIGHUP after each.
+     * Runs bursts of configuration changes under load. Each burst writes two to six configurations up to 120 ms apart,
+     * and sends SIGHUP after each.
      */
     BurstResult runBursts(int count, int rate) {
         int[] ports = Ports.free(MAX_EXTRA_SERVICES);
@@ -49,14 +47,16 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
                     LockSupport.parkNanos(random.nextLong(120_000_000));
                 }
                 if (!converges(extras)) {
-                    errors.add(
-                            "burst %d: expected %s, but HAProxy has %s"
-                                    .formatted(burst, extras.keySet(), site.haproxy().proxies()));
+                    errors.add("burst %d: expected %s, but HAProxy has %s"
+                            .formatted(burst, extras.keySet(), site.haproxy().proxies()));
                 }
             }
             load.stop();
             return new BurstResult(
-                    errors, site.reloadCount() - before, load.failed(), load.failures().toString());
+                    errors,
+                    site.reloadCount() - before,
+                    load.failed(),
+                    load.failures().toString());
         }
     }
 
@@ -73,15 +73,13 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
     private String serviceEntries(Map<String, Integer> extras) {
         var services = new StringBuilder(site.webService(""));
         extras.forEach((key, port) ->
-                services.append(
-                        HaproxyEnvironment.serviceEntry(
-                                key, port, "service: web\ncheck: {path: /}")));
+                services.append(HaproxyEnvironment.serviceEntry(key, port, "service: web\ncheck: {path: /}")));
         return services.toString();
     }
 
     /**
-     * Waits for HAProxy to load a configuration that contains exactly {@code web} and the given
-     * extra services. Returns false if the wait times out or if an extra service does not respond.
+     * Waits for HAProxy to load a configuration that contains exactly {@code web} and the given extra services. Returns
+     * false if the wait times out or if an extra service does not respond.
      */
     private boolean converges(Map<String, Integer> extras) {
         var expected = new TreeSet<>(extras.keySet());
@@ -89,7 +87,8 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
         try {
             HaproxyEnvironment.await(() -> frontends().equals(expected) && site.isInSync());
             return extras.values().stream()
-                            .allMatch(port -> LoadGenerator.send(loopback(port), 0).isSuccess())
+                            .allMatch(port ->
+                                    LoadGenerator.send(loopback(port), 0).isSuccess())
                     && frontends().equals(expected);
         } catch (ConditionTimeoutException e) {
             return false;
@@ -98,13 +97,11 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
 
     private TreeSet<String> frontends() {
         var names = new TreeSet<String>();
-        site.haproxy()
-                .proxies()
-                .forEach(proxy -> {
-                    if (proxy.endsWith(":in/FRONTEND")) {
-                        names.add(proxy.replaceFirst(":in/.*", ""));
-                    }
-                });
+        site.haproxy().proxies().forEach(proxy -> {
+            if (proxy.endsWith(":in/FRONTEND")) {
+                names.add(proxy.replaceFirst(":in/.*", ""));
+            }
+        });
         return names;
     }
 
@@ -124,8 +121,8 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
     }
 
     /**
-     * Replaces an instance, then kills HAProxy and starts it again. Returns a description of each
-     * error in the first 60 requests. An instance that serves none of them also counts as an error.
+     * Replaces an instance, then kills HAProxy and starts it again. Returns a description of each error in the first 60
+     * requests. An instance that serves none of them also counts as an error.
      */
     List<String> restartHaproxy(RunningProcesses running) {
         Instance old = site.instances().getFirst();
@@ -133,9 +130,8 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
         site.register(newInstance);
         site.deregister(old);
         site.awaitServing();
-        HaproxyEnvironment.await(() ->
-                site.haproxyConfig().contains(":" + newInstance.port() + " id")
-                        && !site.haproxyConfig().contains(":" + old.port() + " id"));
+        HaproxyEnvironment.await(() -> site.haproxyConfig().contains(":" + newInstance.port() + " id")
+                && !site.haproxyConfig().contains(":" + old.port() + " id"));
         old.process().destroyForcibly();
         if (running != RunningProcesses.ALL) {
             site.agent().kill();
@@ -174,8 +170,7 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
             if (!sample.isSuccess()) {
                 errors.add("request " + number + ": " + sample.failure());
             } else if (!expected.contains(sample.text())) {
-                errors.add(
-                        "request " + number + ": served by unexpected instance " + sample.text());
+                errors.add("request " + number + ": served by unexpected instance " + sample.text());
             }
             seen.add(sample.text());
             sample = LoadGenerator.send(frontend, System.nanoTime());

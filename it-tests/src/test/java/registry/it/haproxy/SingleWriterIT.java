@@ -18,21 +18,27 @@ import registry.it.haproxy.EchoClient.Protocol;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Verifies that with {@code single_writer}, two HAProxy deployments choose the same service
- * instance, and that each is connected to only one instance at a time.
+ * Verifies that with {@code single_writer}, two HAProxy deployments choose the same service instance, and that each is
+ * connected to only one instance at a time.
  */
 @RequiresPrograms("haproxy")
 final class SingleWriterIT {
-    @AutoClose private final AgentProcess agent = AgentProcess.agent().start();
-    @AutoClose private final EchoBackend a = new EchoBackend("a", Ports.free(1)[0]);
-    @AutoClose private final EchoBackend b = new EchoBackend("b", Ports.free(1)[0]);
-    @AutoClose private final EchoBackend c = new EchoBackend("c", Ports.free(1)[0]);
+    @AutoClose
+    private final AgentProcess agent = AgentProcess.agent().start();
+
+    @AutoClose
+    private final EchoBackend a = new EchoBackend("a", Ports.free(1)[0]);
+
+    @AutoClose
+    private final EchoBackend b = new EchoBackend("b", Ports.free(1)[0]);
+
+    @AutoClose
+    private final EchoBackend c = new EchoBackend("c", Ports.free(1)[0]);
 
     SingleWriterIT() throws IOException {}
 
     @Test
-    void allProxiesUseOneWriterThroughFailovers(@TempDir Path firstDir, @TempDir Path secondDir)
-            throws Exception {
+    void allProxiesUseOneWriterThroughFailovers(@TempDir Path firstDir, @TempDir Path secondDir) throws Exception {
         try (HaproxyEnvironment first = start(firstDir)) {
             // The writer is selected by order of registration, not by name.
             List.of(c, b, a).forEach(backend -> register(first, backend));
@@ -63,8 +69,7 @@ final class SingleWriterIT {
                 // Stop the writer while the registry still reports it as passing. Connections must
                 // fail instead of going to another instance.
                 a.close();
-                HaproxyEnvironment.await(
-                        () -> first.report().replace(" ", "").contains("\"down\":1"));
+                HaproxyEnvironment.await(() -> first.report().replace(" ", "").contains("\"down\":1"));
                 assertThatIOException().isThrownBy(() -> ping(first));
 
                 first.put(agent, "/v1/agent/service/deregister/a", "");
@@ -78,22 +83,14 @@ final class SingleWriterIT {
         return HaproxyEnvironment.start(
                 directory,
                 agent,
-                site ->
-                        site.writeServices(
-                                HaproxyEnvironment.serviceEntry(
-                                        "db",
-                                        site.frontendPort(),
-                                        "mode: tcp\nsingle_writer: true")));
+                site -> site.writeServices(
+                        HaproxyEnvironment.serviceEntry("db", site.frontendPort(), "mode: tcp\nsingle_writer: true")));
     }
 
     private void register(HaproxyEnvironment site, EchoBackend backend) {
-        site.put(
-                agent,
-                "/v1/agent/service/register",
-                """
+        site.put(agent, "/v1/agent/service/register", """
                 {"ID": "%s", "Name": "db", "Address": "127.0.0.1", "Port": %d, "Check": {"TTL": "1h", "Status": "passing"}}
-                """
-                        .formatted(backend.name(), backend.port()));
+                """.formatted(backend.name(), backend.port()));
     }
 
     private static String ping(HaproxyEnvironment site) throws IOException {
@@ -102,13 +99,12 @@ final class SingleWriterIT {
         }
     }
 
-    private static List<EchoClient> connectInOldAndCurrentWorker(
-            HaproxyEnvironment site, EchoBackend writer) throws IOException {
+    private static List<EchoClient> connectInOldAndCurrentWorker(HaproxyEnvironment site, EchoBackend writer)
+            throws IOException {
         List<EchoClient> pool = new ArrayList<>();
         for (int count = 0; count < 20; count++) {
             if (count == 10) {
-                HaproxyEnvironment.await(
-                        () -> site.haproxyConfig().contains(":" + writer.port() + " "));
+                HaproxyEnvironment.await(() -> site.haproxyConfig().contains(":" + writer.port() + " "));
                 site.reloadHaproxy();
             }
             pool.add(new EchoClient(Protocol.TCP, site.frontendPort(), ""));
@@ -118,11 +114,11 @@ final class SingleWriterIT {
     }
 
     /**
-     * Waits for the first connection to the new writer, then asserts that all pooled connections to
-     * the old writer are already closed.
+     * Waits for the first connection to the new writer, then asserts that all pooled connections to the old writer are
+     * already closed.
      */
-    private static void awaitWriterChange(
-            HaproxyEnvironment site, List<EchoClient> pool, EchoBackend writer) throws IOException {
+    private static void awaitWriterChange(HaproxyEnvironment site, List<EchoClient> pool, EchoBackend writer)
+            throws IOException {
         await().pollInterval(Duration.ofMillis(2))
                 .ignoreExceptions()
                 .untilAsserted(() -> assertThat(ping(site)).isEqualTo(writer.name()));

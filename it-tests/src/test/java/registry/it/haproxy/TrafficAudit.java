@@ -14,9 +14,9 @@ import registry.it.haproxy.EchoClient.Protocol;
 import registry.it.haproxy.EchoClient.StreamRefusedException;
 
 /**
- * Checks that every response and failure that a client observes is consistent with the actions of
- * the test. A response must come from an instance of the requested service. A removed instance must
- * stop receiving traffic within a deadline. Only these failures are allowed:
+ * Checks that every response and failure that a client observes is consistent with the actions of the test. A response
+ * must come from an instance of the requested service. A removed instance must stop receiving traffic within a
+ * deadline. Only these failures are allowed:
  *
  * <ul>
  *   <li>A message failed because its instance was killed.
@@ -28,8 +28,8 @@ import registry.it.haproxy.EchoClient.StreamRefusedException;
  */
 final class TrafficAudit {
     /**
-     * How long HAProxy may keep sending new requests to an instance after the test has removed it.
-     * The value is generous because the host may be overloaded.
+     * How long HAProxy may keep sending new requests to an instance after the test has removed it. The value is
+     * generous because the host may be overloaded.
      */
     private static final Duration REMOVAL_MARGIN = Duration.ofSeconds(20);
 
@@ -59,15 +59,14 @@ final class TrafficAudit {
      * One message that a client sent.
      *
      * @param connected the time at which the client opened the connection
-     * @param peer the instance at the other end of a WebSocket or TCP connection; null for HTTP and
-     *     before the first response
+     * @param peer the instance at the other end of a WebSocket or TCP connection; null for HTTP and before the first
+     *     response
      */
-    record Message(
-            Protocol protocol, String service, Instant connected, Instant sent, String peer) {}
+    record Message(Protocol protocol, String service, Instant connected, Instant sent, String peer) {}
 
     /**
-     * A test step, such as a kill or a restart. The test passes the step to the audit, which runs
-     * it and records when it took place.
+     * A test step, such as a kill or a restart. The test passes the step to the audit, which runs it and records when
+     * it took place.
      */
     interface Action {
         void run() throws IOException;
@@ -84,17 +83,16 @@ final class TrafficAudit {
     }
 
     /**
-     * Returns whether the test has watched a removed instance for long enough to detect requests
-     * that HAProxy sends to it after its removal deadline.
+     * Returns whether the test has watched a removed instance for long enough to detect requests that HAProxy sends to
+     * it after its removal deadline.
      */
     boolean isObservationComplete(String instance) {
         return removalDeadlines.get(instance).plus(drain).plusSeconds(5).isBefore(Instant.now());
     }
 
     /**
-     * Runs the given action, which restarts {@code registry-haproxy}. HAProxy receives no updates
-     * during the restart, so this method extends all removal deadlines by the time that the restart
-     * took.
+     * Runs the given action, which restarts {@code registry-haproxy}. HAProxy receives no updates during the restart,
+     * so this method extends all removal deadlines by the time that the restart took.
      */
     void restarting(Action restart) throws IOException {
         Instant from = Instant.now();
@@ -118,9 +116,8 @@ final class TrafficAudit {
     }
 
     /**
-     * Runs the given action, which renames the HAProxy backend of a service, and records when it
-     * started and finished. The audit needs these times because a rename drains all open
-     * connections of the old backend.
+     * Runs the given action, which renames the HAProxy backend of a service, and records when it started and finished.
+     * The audit needs these times because a rename drains all open connections of the old backend.
      */
     void renaming(String service, Action rename) throws IOException {
         var running = new Rename(service, Instant.now(), Instant.MAX);
@@ -135,11 +132,8 @@ final class TrafficAudit {
         Instant sent = message.peer() == null ? message.sent() : message.sent().minus(drain);
         if (!isInstanceOf(message.service(), instance)) {
             violation(message, "response from " + instance);
-        } else if (!restarting
-                && sent.isAfter(removalDeadlines.getOrDefault(instance, Instant.MAX))) {
-            violation(
-                    message,
-                    "response from " + instance + ", which left at " + leftAt.get(instance));
+        } else if (!restarting && sent.isAfter(removalDeadlines.getOrDefault(instance, Instant.MAX))) {
+            violation(message, "response from " + instance + ", which left at " + leftAt.get(instance));
         }
     }
 
@@ -156,18 +150,17 @@ final class TrafficAudit {
     }
 
     /**
-     * Returns whether the message may have failed because the test killed an instance. If the
-     * message's instance is known, that instance must have been killed. Otherwise, any instance of
-     * the same service counts, provided that it was killed after the message was sent.
+     * Returns whether the message may have failed because the test killed an instance. If the message's instance is
+     * known, that instance must have been killed. Otherwise, any instance of the same service counts, provided that it
+     * was killed after the message was sent.
      */
     private boolean wasKilled(Message message) {
         if (message.peer() != null) {
             return kills.containsKey(message.peer());
         }
         return kills.entrySet().stream()
-                .anyMatch(kill ->
-                        isInstanceOf(message.service(), kill.getKey())
-                                && !kill.getValue().isBefore(message.sent()));
+                .anyMatch(kill -> isInstanceOf(message.service(), kill.getKey())
+                        && !kill.getValue().isBefore(message.sent()));
     }
 
     private boolean wasDrained(Message message) {
@@ -181,10 +174,9 @@ final class TrafficAudit {
                         && period.from().isBefore(drainedBefore)
                         && period.to().plus(REMOVAL_MARGIN).isAfter(message.connected()))
                 || renames.stream()
-                        .anyMatch(rename ->
-                                rename.service().equals(message.service())
-                                        && rename.from().isBefore(drainedBefore)
-                                        && rename.to().isAfter(message.connected()));
+                        .anyMatch(rename -> rename.service().equals(message.service())
+                                && rename.from().isBefore(drainedBefore)
+                                && rename.to().isAfter(message.connected()));
     }
 
     private static boolean isInstanceOf(String service, String instance) {

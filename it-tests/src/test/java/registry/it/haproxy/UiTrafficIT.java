@@ -23,8 +23,7 @@ import registry.testsupport.RequiresPrograms;
 final class UiTrafficIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    private static final String CONFIG =
-            """
+    private static final String CONFIG = """
             frontends:
               public: {bind: "127.0.0.1:%d", default: web}
             services:
@@ -34,8 +33,11 @@ final class UiTrafficIT {
                 on_empty: drop
             """;
 
-    @TempDir private Path directory;
-    @TempDir private Path profile;
+    @TempDir
+    private Path directory;
+
+    @TempDir
+    private Path profile;
 
     private final AtomicInteger canaryStatus = new AtomicInteger(200);
 
@@ -44,18 +46,14 @@ final class UiTrafficIT {
         Browser.assumeInstalled();
         HttpServer stable = backend(new AtomicInteger(200));
         HttpServer canary = backend(canaryStatus);
-        try (AgentProcess agent =
-                        AgentProcess.agent().with("ui_config", Map.of("enabled", true)).start();
-                HaproxyEnvironment site =
-                        HaproxyEnvironment.start(
-                                directory,
-                                agent,
-                                created -> {
-                                    register(created, "stable", stable);
-                                    register(created, "canary", canary);
-                                    created.writeConfig(
-                                            "", CONFIG.formatted(created.frontendPort()));
-                                });
+        try (AgentProcess agent = AgentProcess.agent()
+                        .with("ui_config", Map.of("enabled", true))
+                        .start();
+                HaproxyEnvironment site = HaproxyEnvironment.start(directory, agent, created -> {
+                    register(created, "stable", stable);
+                    register(created, "canary", canary);
+                    created.writeConfig("", CONFIG.formatted(created.frontendPort()));
+                });
                 var browser = new Browser(profile)) {
             browser.open("http://" + agent.http() + "/ui/#/services/web");
             browser.awaitTexts(".routes b", "shop.example.org/cart", "Default route");
@@ -91,8 +89,7 @@ final class UiTrafficIT {
                 setCheck(site, "stable", "fail");
                 browser.awaitText(".target", "Up, but requests fail");
                 browser.awaitText(".target", "Excluded: critical");
-                browser.awaitTrue(
-                        "/Error rate (≥ \\d+|100)%/.test(document.querySelector('.backend').innerText)");
+                browser.awaitTrue("/Error rate (≥ \\d+|100)%/.test(document.querySelector('.backend').innerText)");
                 assertThat(isErrorRateColored(browser)).isTrue();
                 browser.awaitTrue("document.querySelector('.main + .bars .critical') !== null");
             }
@@ -119,44 +116,36 @@ final class UiTrafficIT {
     }
 
     /**
-     * Asserts that {@code registry-haproxy} does not keep rewriting its status report in the KV
-     * store merely because HAProxy serves traffic. The assertion passes once the report's modify
-     * index has stayed the same for three seconds.
+     * Asserts that {@code registry-haproxy} does not keep rewriting its status report in the KV store merely because
+     * HAProxy serves traffic. The assertion passes once the report's modify index has stayed the same for three
+     * seconds.
      */
     private static void assertReportIsNotRewritten(AgentProcess agent) {
         var lastIndex = new AtomicInteger();
-        await().atMost(TIMEOUT)
-                .during(Duration.ofSeconds(3))
-                .until(() -> {
-                    byte[] reports = agent.get("/v1/kv/registry-haproxy/?recurse").body();
-                    int index = Json.tree(reports).at("/0/ModifyIndex").asInt();
-                    return lastIndex.getAndSet(index) == index;
-                });
+        await().atMost(TIMEOUT).during(Duration.ofSeconds(3)).until(() -> {
+            byte[] reports = agent.get("/v1/kv/registry-haproxy/?recurse").body();
+            int index = Json.tree(reports).at("/0/ModifyIndex").asInt();
+            return lastIndex.getAndSet(index) == index;
+        });
     }
 
     private static HttpServer backend(AtomicInteger status) throws IOException {
-        var server =
-                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-        server.createContext(
-                "/",
-                exchange -> {
-                    exchange.sendResponseHeaders(status.get(), -1);
-                    exchange.close();
-                });
+        var server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext("/", exchange -> {
+            exchange.sendResponseHeaders(status.get(), -1);
+            exchange.close();
+        });
         server.start();
         return server;
     }
 
     /** Registers an instance of {@code web} whose ID is also its tag. */
     private static void register(HaproxyEnvironment site, String id, HttpServer backend) {
-        site.put(
-                site.agent(),
-                "/v1/agent/service/register",
-                """
+        site.put(site.agent(), "/v1/agent/service/register", """
                 {"Name": "web", "ID": "%1$s", "Tags": ["%1$s"], "Address": "127.0.0.1", "Port": %2$d,
                  "Check": {"TTL": "1h", "Status": "passing"}}
-                """
-                        .formatted(id, backend.getAddress().getPort()));
+                """.formatted(
+                        id, backend.getAddress().getPort()));
     }
 
     private static void setCheck(HaproxyEnvironment site, String id, String result) {

@@ -1,6 +1,6 @@
 /**
- * End-to-end tests and benchmarks of the packaged {@code registry-haproxy}, with real agents,
- * HAProxy and backends under load.
+ * End-to-end tests and benchmarks of the packaged {@code registry-haproxy}, with real agents, HAProxy and backends
+ * under load.
  */
 @NullMarked
 package registry.it.haproxy;

@@ -18,15 +18,14 @@ import registry.it.Launcher.Result;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Tests what the Makefile installs, with stubs for the package managers and the build. {@code
- * dev/test/first-run-test.sh} uses the real programs.
+ * Tests what the Makefile installs, with stubs for the package managers and the build.
+ * {@code dev/test/first-run-test.sh} uses the real programs.
  */
 @Tag("verify")
 @RequiresPrograms({"make", "script"})
 final class BuildToolsTest {
     /** Creates a checkout that sees none of the host's build tools. */
-    private static final String CREATE_HOST =
-            """
+    private static final String CREATE_HOST = """
             tar -C "$SOURCE" -c --exclude=website Makefile dev | tar -x
             sed -i '/^export PATH/d' Makefile
             sed -i "s,/usr/lib/jvm,$PWD/jvm," dev/build/find-jdk.sh
@@ -64,7 +63,8 @@ final class BuildToolsTest {
                 esac'
             """;
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @BeforeEach
     void createHost() {
@@ -74,8 +74,7 @@ final class BuildToolsTest {
     @Test
     void installsOnlyWhatTargetLacks() throws IOException {
         assertThat(succeeds(onHost("make test"))).contains("sudo apt-get install", "default Java");
-        assertThat(lines("installed"))
-                .containsExactly("openjdk-25-jdk-headless", "maven", "python3", "curl");
+        assertThat(lines("installed")).containsExactly("openjdk-25-jdk-headless", "maven", "python3", "curl");
         assertThat(lines("calls")).containsOnly("sudo -n");
 
         assertThat(succeeds(onHost(">installed >calls; ID=0 make run")))
@@ -111,8 +110,7 @@ final class BuildToolsTest {
         Result result = onHost(host + " make run");
 
         assertThat(result.exit()).isNotZero();
-        assertThat(result.err())
-                .contains(cause, "https://adoptium.net", "Maven 3.8", "python3", "curl", "haproxy");
+        assertThat(result.err()).contains(cause, "https://adoptium.net", "Maven 3.8", "python3", "curl", "haproxy");
         assertThat(lines("installed")).isEmpty();
         assertThat(directory.resolve("target/jdk")).doesNotExist();
     }

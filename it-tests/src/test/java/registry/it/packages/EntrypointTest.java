@@ -24,20 +24,20 @@ import registry.it.Launcher;
 import registry.it.Launcher.Result;
 
 /**
- * Tests the entry point script of the agent image without a container. The {@code registry} command
- * is replaced by a stub. The stub prints its arguments to standard output, and its user ID, group
- * ID and capabilities to standard error. {@code dev/test/images-test.sh} tests the entry point in
- * real containers.
+ * Tests the entry point script of the agent image without a container. The {@code registry} command is replaced by a
+ * stub. The stub prints its arguments to standard output, and its user ID, group ID and capabilities to standard error.
+ * {@code dev/test/images-test.sh} tests the entry point in real containers.
  */
 @Tag("verify")
 class EntrypointTest {
-    private static final Path SCRIPT =
-            Path.of("../deploy/packages/container/docker-entrypoint.sh")
-                    .toAbsolutePath()
-                    .normalize();
+    private static final Path SCRIPT = Path.of("../deploy/packages/container/docker-entrypoint.sh")
+            .toAbsolutePath()
+            .normalize();
     private static final String NET_BIND_SERVICE = "0000000000000400";
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private final Map<String, String> environment = new HashMap<>();
     private Path data;
     private Path config;
@@ -51,16 +51,12 @@ class EntrypointTest {
         data = Files.createDirectory(directory.resolve("data"));
         config = Files.createDirectory(directory.resolve("config"));
         Path bin = Files.createDirectory(directory.resolve("bin"));
-        writeScript(
-                bin.resolve("registry"),
-                """
+        writeScript(bin.resolve("registry"), """
                 [ "$*" = -h ] && printf 'commands are:\\n    agent  Runs.\\n    kv  Keys.\\n    join  Joins.\\n' && exit
                 printf '<%s>' registry "$@"
                 echo "user=$(id -u):$(id -g) ambient=$(grep CapAmb /proc/$$/status | cut -f2) java=$REGISTRY_JAVA_OPTS" >&2
                 """);
-        writeScript(
-                bin.resolve("ip"),
-                """
+        writeScript(bin.resolve("ip"), """
                 case "$*" in
                     '-o -4 addr show dev eth0 scope global') echo '2: eth0    inet 10.1.2.3/24 brd 10.1.2.255 scope global eth0' ;;
                     '-o -6 addr show dev six scope global') echo '3: six    inet6 fd00::7/64 scope global' ;;
@@ -82,18 +78,15 @@ class EntrypointTest {
     }
 
     /**
-     * Enables the entry point's permission management, which changes file owners and drops root
-     * privileges. Skips the test if it is not running as root, or if other users cannot read the
-     * temporary directory.
+     * Enables the entry point's permission management, which changes file owners and drops root privileges. Skips the
+     * test if it is not running as root, or if other users cannot read the temporary directory.
      */
     private void requireRoot() throws IOException {
         assumeTrue("root".equals(System.getProperty("user.name")), "only root can switch users");
         setMode(directory, "rwxr-xr-x");
-        List<String> readScript =
-                List.of("setpriv", "--reuid=1234", "test", "-r", script.toString());
+        List<String> readScript = List.of("setpriv", "--reuid=1234", "test", "-r", script.toString());
         assumeTrue(
-                Launcher.run(readScript, Map.of(), "").exit() == 0,
-                "other users cannot read the temporary directory");
+                Launcher.run(readScript, Map.of(), "").exit() == 0, "other users cannot read the temporary directory");
         environment.remove("CONSUL_DISABLE_PERM_MGMT");
     }
 
@@ -102,8 +95,7 @@ class EntrypointTest {
     }
 
     private Result runAsUser1234(String... arguments) {
-        return runWith(
-                List.of("setpriv", "--reuid=1234", "--regid=1234", "--clear-groups"), arguments);
+        return runWith(List.of("setpriv", "--reuid=1234", "--regid=1234", "--clear-groups"), arguments);
     }
 
     private Result runWith(List<String> prefix, String... arguments) {
@@ -136,11 +128,9 @@ class EntrypointTest {
                 .isEqualTo("<registry><agent><CONFIG><-dev><-client><0.0.0.0>");
         assertThat(commandLine("agent", "-server", "-bootstrap-expect=1"))
                 .isEqualTo("<registry><agent><DATA><CONFIG><-server><-bootstrap-expect=1>");
-        assertThat(commandLine("agent", "-data-dir=/other"))
-                .isEqualTo("<registry><agent><CONFIG><-data-dir=/other>");
+        assertThat(commandLine("agent", "-data-dir=/other")).isEqualTo("<registry><agent><CONFIG><-data-dir=/other>");
         assertThat(commandLine("-server")).isEqualTo("<registry><agent><DATA><CONFIG><-server>");
-        assertThat(commandLine("consul", "agent", "-server"))
-                .isEqualTo("<registry><agent><DATA><CONFIG><-server>");
+        assertThat(commandLine("consul", "agent", "-server")).isEqualTo("<registry><agent><DATA><CONFIG><-server>");
         assertThat(commandLine()).isEqualTo("<registry><agent><DATA><CONFIG>");
         assertThat(commandLine("--version")).isEqualTo("<registry><--version>");
         assertThat(commandLine("kv", "get", "a b")).isEqualTo("<registry><kv><get><a b>");
@@ -158,16 +148,14 @@ class EntrypointTest {
         environment.put("CONSUL_CLIENT_INTERFACE", "six");
         String commandLine = commandLine("agent", "-server");
         assertThat(commandLine)
-                .startsWith(
-                        "<registry><agent><DATA><-bind=10.1.2.3><-client=fd00::7><CONFIG><-config-file><")
+                .startsWith("<registry><agent><DATA><-bind=10.1.2.3><-client=fd00::7><CONFIG><-config-file><")
                 .endsWith("><-server>");
         assertThat(configFileIn(commandLine)).hasContent("{\"datacenter\": \"east 1\"}");
 
         environment.put("CONSUL_BIND", "-bind=10.9.9.9");
         environment.remove("CONSUL_CLIENT_INTERFACE");
         environment.remove("CONSUL_LOCAL_CONFIG");
-        assertThat(commandLine("agent"))
-                .isEqualTo("<registry><agent><DATA><-bind=10.9.9.9><CONFIG>");
+        assertThat(commandLine("agent")).isEqualTo("<registry><agent><DATA><-bind=10.9.9.9><CONFIG>");
     }
 
     /** Uses every lowercase word of the script as a name, so that new variables are covered too. */
@@ -178,12 +166,11 @@ class EntrypointTest {
         environment.put("TMPDIR", directory.toString());
         environment.put("CONSUL_LOCAL_CONFIG", "{}");
         environment.put("CONSUL_BIND_INTERFACE", "eth0");
-        List<String> names =
-                Pattern.compile("\\b[a-z]\\w*")
-                        .matcher(Files.readString(script))
-                        .results()
-                        .map(MatchResult::group)
-                        .toList();
+        List<String> names = Pattern.compile("\\b[a-z]\\w*")
+                .matcher(Files.readString(script))
+                .results()
+                .map(MatchResult::group)
+                .toList();
         names.forEach(name -> environment.put(name, "inherited"));
 
         List<String> variables = commandLine(command).lines().toList();
@@ -196,8 +183,7 @@ class EntrypointTest {
         environment.put("CONSUL_BIND_INTERFACE", "eth7");
         Result result = run("agent");
         assertThat(result.exit()).isEqualTo(1);
-        assertThat(result.err())
-                .contains("CONSUL_BIND_INTERFACE: interface \"eth7\" does not exist or has no");
+        assertThat(result.err()).contains("CONSUL_BIND_INTERFACE: interface \"eth7\" does not exist or has no");
     }
 
     @Test
@@ -268,8 +254,7 @@ class EntrypointTest {
         "CONSUL_CONFIG_DIR, link-to-link",
         "CONSUL_DATA_DIR, link-to-link"
     })
-    void changesOwnerThroughLinkUnlessAgentOwnsLink(String variable, String path)
-            throws IOException {
+    void changesOwnerThroughLinkUnlessAgentOwnsLink(String variable, String path) throws IOException {
         requireRoot();
         Path disk = Files.createDirectories(directory.resolve("disk/inner")).getParent();
         Path link = Files.createSymbolicLink(directory.resolve("link"), disk);

@@ -19,19 +19,15 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.it.Launcher;
 import registry.testsupport.RequiresPrograms;
 
-/**
- * Builds the Debian packages with {@code dev/release/packages.sh} and inspects the unpacked files.
- */
+/** Builds the Debian packages with {@code dev/release/packages.sh} and inspects the unpacked files. */
 @Tag("jvm")
 @RequiresPrograms("dpkg-deb")
 final class PackageContentsIT {
     /**
-     * A script that builds the packages in the directory $1 from the distribution $2 and the
-     * sources $3. It replaces large files and the Java runtime with small placeholders, because
-     * compressing the real files is slow.
+     * A script that builds the packages in the directory $1 from the distribution $2 and the sources $3. It replaces
+     * large files and the Java runtime with small placeholders, because compressing the real files is slow.
      */
-    private static final String BUILD =
-            """
+    private static final String BUILD = """
             cd "$1"
             for source in deploy dev docs README.md CHANGELOG.md pom.xml; do ln -s "$3/$source" .; done
             cp -a --attributes-only "$2/" home
@@ -46,47 +42,38 @@ final class PackageContentsIT {
 
     private static final Pattern HOME_PATH = Pattern.compile("\\$_registry_home/([\\w./-]+)");
 
-    @TempDir private static Path directory;
+    @TempDir
+    private static Path directory;
 
     @BeforeAll
     static void buildPackages() throws IOException {
         String distribution = Launcher.home().toRealPath().toString();
         String sources = Path.of("..").toRealPath().toString();
-        Launcher.Result result =
-                Launcher.run(
-                        List.of(
-                                "sh",
-                                "-ec",
-                                BUILD,
-                                "build",
-                                directory.toString(),
-                                distribution,
-                                sources),
-                        Map.of(
-                                "JAVA_HOME",
-                                System.getProperty("java.home"),
-                                "SOURCE_DATE_EPOCH",
-                                "1"),
-                        "");
+        Launcher.Result result = Launcher.run(
+                List.of("sh", "-ec", BUILD, "build", directory.toString(), distribution, sources),
+                Map.of("JAVA_HOME", System.getProperty("java.home"), "SOURCE_DATE_EPOCH", "1"),
+                "");
         assertThat(result.exit()).as(result.all()).isZero();
     }
 
     /**
      * Verifies that the package contains every path that its launcher scripts refer to.
      *
-     * @param omitted the path that the package omits on purpose, or null. {@code registry-haproxy}
-     *     does not load RocksDB's libraries.
+     * @param omitted the path that the package omits on purpose, or null. {@code registry-haproxy} does not load
+     *     RocksDB's libraries.
      */
     @ParameterizedTest
     @CsvSource({"registry,", "registry-haproxy, lib/native"})
-    void packageContainsEveryFileThatItsLauncherNames(String program, String omitted)
-            throws IOException {
+    void packageContainsEveryFileThatItsLauncherNames(String program, String omitted) throws IOException {
         Path home = directory.resolve("root/usr/lib").resolve(program);
-        String scripts =
-                Files.readString(home.resolve("bin").resolve(program))
-                        + Files.readString(home.resolve("lib/launcher.sh"));
+        String scripts = Files.readString(home.resolve("bin").resolve(program))
+                + Files.readString(home.resolve("lib/launcher.sh"));
 
-        assertThat(HOME_PATH.matcher(scripts).results().map(match -> match.group(1)).distinct())
+        assertThat(HOME_PATH
+                        .matcher(scripts)
+                        .results()
+                        .map(match -> match.group(1))
+                        .distinct())
                 .contains("lib/java.security")
                 .filteredOn(path -> !Files.exists(home.resolve(path)))
                 .containsExactlyElementsOf(Stream.ofNullable(omitted).toList());
@@ -98,8 +85,7 @@ final class PackageContentsIT {
 
         try (Stream<Path> paths = Files.walk(etc)) {
             assertThat(paths.skip(1).map(path -> etc.relativize(path).toString()))
-                    .containsExactlyInAnyOrder(
-                            "default", "default/registry", "registry-haproxy.yaml");
+                    .containsExactlyInAnyOrder("default", "default/registry", "registry-haproxy.yaml");
         }
     }
 

@@ -18,17 +18,20 @@ import registry.it.Launcher;
 import registry.it.Launcher.Result;
 
 /**
- * Tests the scripts of the release workflow in a temporary directory. The commands that need
- * GitHub, Sigstore or a container engine are replaced by stubs.
+ * Tests the scripts of the release workflow in a temporary directory. The commands that need GitHub, Sigstore or a
+ * container engine are replaced by stubs.
  */
 final class PublishScriptTest {
     private static final Path SOURCE = Path.of("..").toAbsolutePath();
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @BeforeEach
     void copyScripts() {
-        assertThat(sh("", "tar -C \"$SOURCE\" -c --exclude=website dev | tar -x").exit()).isZero();
+        assertThat(sh("", "tar -C \"$SOURCE\" -c --exclude=website dev | tar -x")
+                        .exit())
+                .isZero();
     }
 
     private Result sh(String tag, String script) {
@@ -76,8 +79,7 @@ final class PublishScriptTest {
         "v1.2.0-SNAPSHOT, 1.2.0-SNAPSHOT, 99, invalid tag",
         "v1.2.1, 1.2.1, 99, has no section"
     })
-    void checksTagChangelogAndJavaVersion(String tag, String version, String java, String error)
-            throws IOException {
+    void checksTagChangelogAndJavaVersion(String tag, String version, String java, String error) throws IOException {
         write("pom.xml", "  <version>" + version + "</version>\n");
         write("CHANGELOG.md", "## 1.2.10\n\nLater.\n\n## 1.2.0\n\nChanges.\n");
         write("release", "JAVA_VERSION=\"" + java + "\"\n");
@@ -97,8 +99,8 @@ final class PublishScriptTest {
         "v0.9.2, v0.9.1 v0.10.0, false",
         "v1.0.0-rc.1, v0.9.0, false"
     })
-    void signsEveryImageAndMovesLatestOnlyForNewestFinalVersion(
-            String tag, String published, boolean latest) throws IOException {
+    void signsEveryImageAndMovesLatestOnlyForNewestFinalVersion(String tag, String published, boolean latest)
+            throws IOException {
         writeStub("gh", "echo " + published);
         writeStub("docker", "");
         writeStub("jq", "cat; echo sha256:1");
@@ -109,8 +111,7 @@ final class PublishScriptTest {
         assertThat(result.exit()).as(result.all()).isZero();
         String calls = Files.readString(directory.resolve("calls"));
         assertThat(calls).contains("--latest=" + latest + " --prerelease=" + tag.contains("-"));
-        for (String image :
-                List.of("ghcr.io/acme/registry-agent", "ghcr.io/acme/registry-haproxy")) {
+        for (String image : List.of("ghcr.io/acme/registry-agent", "ghcr.io/acme/registry-haproxy")) {
             assertThat(calls).contains("cosign sign --yes --recursive " + image + "@sha256:1");
             assertThat(calls.contains(image + ":latest")).as(calls).isEqualTo(latest);
         }
@@ -126,15 +127,14 @@ final class PublishScriptTest {
         "25.0.6, 25.0.6, true",
         "25.0.6, 25.0.5.1, false"
     })
-    void buildsNativeExecutableOnlyWithRequiredQuarterlyUpdate(
-            String minimum, String java, boolean isBuilt) throws IOException {
+    void buildsNativeExecutableOnlyWithRequiredQuarterlyUpdate(String minimum, String java, boolean isBuilt)
+            throws IOException {
         write("release", "JAVA_VERSION=\"99\"\n");
         write("mandrel/release", "JAVA_VERSION=\"" + java + "\"\n");
         write("dev/release/fill-placeholders.sh", "");
         writeStub("git", "");
         writeStub("make", "echo built $1");
-        String script =
-                """
+        String script = """
                 sed -i '/^MIN_JAVA_VERSION=/s/=.*/=%s/' dev/release/publish.sh
                 GRAALVM_HOME=mandrel DOCS_URL=https://docs.example dev/release/publish.sh native
                 """;
@@ -152,12 +152,7 @@ final class PublishScriptTest {
         String tarball = "registry-native-1.2.0-rc.1-x86_64.tar.gz";
         String testKit = "test-kit/io/github/acme/registry/test-kit/1.2.0/test-kit-1.2.0";
         write("CHANGELOG.md", "## 1.2.0\n\nSee the [guide](docs/guide.md).\n");
-        for (String part :
-                List.of(
-                        "x86_64/SHA256SUMS",
-                        "aarch64/SHA256SUMS",
-                        testKit + ".jar",
-                        testKit + ".pom")) {
+        for (String part : List.of("x86_64/SHA256SUMS", "aarch64/SHA256SUMS", testKit + ".jar", testKit + ".pom")) {
             write("target/parts/release-" + part, "");
         }
         if (isUploaded) {
@@ -184,14 +179,9 @@ final class PublishScriptTest {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "v1.0.0-rc.1, '', true",
-        "v1.1.0-rc.1, v1.0.0, false",
-        "v1.1.0, v1.0.0, true",
-        "v1.0.1, v1.1.0, false"
-    })
-    void publishesSiteForNewestFinalVersionOrEarlierCandidate(
-            String tag, String published, String expected) throws IOException {
+    @CsvSource({"v1.0.0-rc.1, '', true", "v1.1.0-rc.1, v1.0.0, false", "v1.1.0, v1.0.0, true", "v1.0.1, v1.1.0, false"})
+    void publishesSiteForNewestFinalVersionOrEarlierCandidate(String tag, String published, String expected)
+            throws IOException {
         writeStub("gh", "echo " + published);
 
         assertThat(sh(tag, "dev/release/publish.sh replaces-site").all().strip())
@@ -202,18 +192,11 @@ final class PublishScriptTest {
     void fillsInEveryPlaceholderOfDocumentation() throws IOException {
         String earlier = "dev/release/fill-placeholders.sh Other/Fork 1.1.0-rc.1 org.other";
         String fill = "dev/release/fill-placeholders.sh Acme/Tools 1.2.0 org.acme";
-        Result result =
-                sh(
-                        "",
-                        "cp -R \"$SOURCE\"/{README.md,CHANGELOG.md,deploy,docs} .; "
-                                + earlier
-                                + "; "
-                                + fill);
+        Result result = sh("", "cp -R \"$SOURCE\"/{README.md,CHANGELOG.md,deploy,docs} .; " + earlier + "; " + fill);
 
         assertThat(result.exit()).as(result.all()).isZero();
-        assertThat(
-                        sh("", "grep -rE 'Other/Fork|ghcr.io/other|1.1.0-rc' README.md deploy docs")
-                                .all())
+        assertThat(sh("", "grep -rE 'Other/Fork|ghcr.io/other|1.1.0-rc' README.md deploy docs")
+                        .all())
                 .isEmpty();
         assertThat(Files.readAllLines(directory.resolve("README.md")))
                 .filteredOn(line -> line.matches("(docker|make) run .*"))
@@ -222,8 +205,7 @@ final class PublishScriptTest {
                 .endsWith(" ghcr.io/acme/registry-agent:1.2.0");
         assertThat(directory.resolve("deploy/compose/compose.yaml"))
                 .content()
-                .contains(
-                        "ghcr.io/acme/registry-agent:1.2.0", "ghcr.io/acme/registry-haproxy:1.2.0")
+                .contains("ghcr.io/acme/registry-agent:1.2.0", "ghcr.io/acme/registry-haproxy:1.2.0")
                 .doesNotContain("pull_policy");
         assertThat(directory.resolve("deploy/kubernetes/kustomization.yaml"))
                 .content()
@@ -253,7 +235,9 @@ final class PublishScriptTest {
 
     @Test
     void workflowsPinEveryActionToCommit() {
-        assertThat(sh("", "grep -rh 'uses: [^.]' \"$SOURCE/.github/workflows\"").out().lines())
+        assertThat(sh("", "grep -rh 'uses: [^.]' \"$SOURCE/.github/workflows\"")
+                        .out()
+                        .lines())
                 .isNotEmpty()
                 .allMatch(line -> line.matches(".*@[0-9a-f]{40} # v.*"));
     }

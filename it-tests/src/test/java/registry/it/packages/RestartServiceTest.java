@@ -15,14 +15,11 @@ import registry.it.Launcher;
 import registry.it.Launcher.Result;
 
 /**
- * Tests the script that restarts the agent after a package upgrade. The commands that it calls are
- * replaced by stubs.
+ * Tests the script that restarts the agent after a package upgrade. The commands that it calls are replaced by stubs.
  */
 class RestartServiceTest {
-    private static final Path SCRIPT =
-            Path.of("../deploy/packages/agent/usr/lib/registry/bin/restart-service");
-    private static final String STATE =
-            """
+    private static final Path SCRIPT = Path.of("../deploy/packages/agent/usr/lib/registry/bin/restart-service");
+    private static final String STATE = """
             Healthy:                      true
             Failure Tolerance:            %d
             Optimistic Failure Tolerance: %1$d
@@ -31,7 +28,9 @@ class RestartServiceTest {
                Node Type:       voter
             """;
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private String activeUnit = "registry";
 
     @BeforeEach
@@ -39,8 +38,7 @@ class RestartServiceTest {
         Path defaults = Files.writeString(directory.resolve("default"), "");
         Files.writeString(
                 directory.resolve("restart-service"),
-                Files.readString(SCRIPT)
-                        .replaceAll("(-r|\\.) /etc/default/registry", "$1 " + defaults));
+                Files.readString(SCRIPT).replaceAll("(-r|\\.) /etc/default/registry", "$1 " + defaults));
         writeStub("sleep", "");
     }
 
@@ -53,29 +51,22 @@ class RestartServiceTest {
      * Runs the restart script with stubbed commands.
      *
      * @param status the status text that the agent reports to systemd
-     * @param registry the shell code of the stub for the new {@code registry} binary. The restart
-     *     script runs {@code registry keygen} to check that the binary works, and may call it again
-     *     to read the Autopilot state.
+     * @param registry the shell code of the stub for the new {@code registry} binary. The restart script runs
+     *     {@code registry keygen} to check that the binary works, and may call it again to read the Autopilot state.
      */
     private Result run(String status, String registry) throws IOException {
-        writeStub(
-                "systemctl",
-                """
+        writeStub("systemctl", """
                 case "$*" in
                     'is-active --quiet %s.service') ;;
                     is-active*) exit 3 ;;
                     show*) echo '%s' ;;
                     *) echo "$@" ;;
                 esac
-                """
-                        .formatted(activeUnit, status));
+                """.formatted(activeUnit, status));
         writeStub("deb-systemd-invoke", "exec systemctl \"$@\"\n");
         writeStub("registry", registry);
         String path = directory + ":" + System.getenv("PATH");
-        return Launcher.run(
-                List.of("sh", directory.resolve("restart-service").toString()),
-                Map.of("PATH", path),
-                "");
+        return Launcher.run(List.of("sh", directory.resolve("restart-service").toString()), Map.of("PATH", path), "");
     }
 
     private static String prints(String state) {
@@ -84,23 +75,19 @@ class RestartServiceTest {
 
     @Test
     void restartsClientOrSingleServerWithoutQuorumCheck() throws Exception {
-        for (String status :
-                List.of(
-                        "3 servers, 8 services",
-                        "1 server, 1 service",
-                        "waiting for a server: none is reachable; 0 services",
-                        "leader n1, 1 server, 8 services")) {
-            assertThat(run(status, "[ $1 = keygen ]\n").all())
-                    .as(status)
-                    .isEqualTo("restart registry.service\n");
+        for (String status : List.of(
+                "3 servers, 8 services",
+                "1 server, 1 service",
+                "waiting for a server: none is reachable; 0 services",
+                "leader n1, 1 server, 8 services")) {
+            assertThat(run(status, "[ $1 = keygen ]\n").all()).as(status).isEqualTo("restart registry.service\n");
         }
     }
 
     @Test
     void restartsServerOnlyWhenClusterToleratesFailure() throws Exception {
         String status = "leader n1, 3 servers, 8 services";
-        assertThat(run(status, prints(STATE.formatted(1))).all())
-                .isEqualTo("restart registry.service\n");
+        assertThat(run(status, prints(STATE.formatted(1))).all()).isEqualTo("restart registry.service\n");
         assertThat(run(status, prints(STATE.formatted(0))).all())
                 .contains("the old version is still running")
                 .contains("systemctl restart registry")
@@ -118,24 +105,17 @@ class RestartServiceTest {
 
     @Test
     void passesAddressButNotJvmOptionsOfAgentToCommands() throws Exception {
-        Files.writeString(
-                directory.resolve("default"),
-                "REGISTRY_JAVA_OPTS=-Xms512m\nCONSUL_HTTP_ADDR=host:1\n");
+        Files.writeString(directory.resolve("default"), "REGISTRY_JAVA_OPTS=-Xms512m\nCONSUL_HTTP_ADDR=host:1\n");
         String registry = "[ \"$REGISTRY_JAVA_OPTS$CONSUL_HTTP_ADDR\" = host:1 ] || exit\n";
-        assertThat(
-                        run(
-                                        "leader n1, 3 servers, 8 services",
-                                        registry + prints(STATE.formatted(1)))
-                                .all())
+        assertThat(run("leader n1, 3 servers, 8 services", registry + prints(STATE.formatted(1)))
+                        .all())
                 .isEqualTo("restart registry.service\n");
     }
 
     @Test
     void doesNotRestartWhenNewVersionFailsToRun() throws Exception {
         assertThat(run("3 servers, 8 services", "echo 'no Java 25' >&2; exit 1").all())
-                .contains(
-                        "the old version is still running",
-                        "the new version failed to run: no Java 25")
+                .contains("the old version is still running", "the new version failed to run: no Java 25")
                 .doesNotContain("restart");
     }
 

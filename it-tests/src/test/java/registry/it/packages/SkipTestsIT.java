@@ -21,7 +21,8 @@ final class SkipTestsIT {
     private static final String UNIT_TESTS = "org.apache.maven.plugins:maven-surefire-plugin:test";
     private static final String INTEGRATION_TESTS = "org.apache.maven.plugins:maven-failsafe-plugin:integration-test";
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @ParameterizedTest
     @CsvSource({"-DskipTests, true", "-DskipUnitTests, false"})

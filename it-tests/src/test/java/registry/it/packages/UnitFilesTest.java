@@ -18,28 +18,23 @@ import registry.testsupport.RequiresPrograms;
 @Tag("verify")
 @RequiresPrograms("systemd-analyze")
 class UnitFilesTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @ParameterizedTest
     @CsvSource({"registry-agent, registry", "registry-haproxy, registry-haproxy"})
     void unitFilePassesSystemdVerification(String module, String name) throws IOException {
-        String text =
-                Files.readString(
-                        Path.of("..", module, "src/main/dist/etc/systemd", name + ".service"));
+        String text = Files.readString(Path.of("..", module, "src/main/dist/etc/systemd", name + ".service"));
         Path unit = directory.resolve(name + ".service");
         // Replace the executables with /bin/true, because systemd-analyze requires them to exist.
-        Files.writeString(
-                unit,
-                text.replace("/opt/registry/bin", "/bin").replaceAll("/registry\\S* ", "/true "));
-        var result =
-                Launcher.run(
-                        List.of("systemd-analyze", "verify", "--man=no", unit.toString()),
-                        Map.of("SYSTEMD_LOG_LEVEL", "warning"),
-                        "");
-        assertThat(
-                        result.all()
-                                .lines()
-                                .filter(line -> line.contains(unit.getFileName().toString())))
+        Files.writeString(unit, text.replace("/opt/registry/bin", "/bin").replaceAll("/registry\\S* ", "/true "));
+        var result = Launcher.run(
+                List.of("systemd-analyze", "verify", "--man=no", unit.toString()),
+                Map.of("SYSTEMD_LOG_LEVEL", "warning"),
+                "");
+        assertThat(result.all()
+                        .lines()
+                        .filter(line -> line.contains(unit.getFileName().toString())))
                 .isEmpty();
     }
 }

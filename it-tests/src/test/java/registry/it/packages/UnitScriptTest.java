@@ -13,8 +13,7 @@ import registry.it.Launcher;
 /** Tests the verdict of {@code dev/test/unit.sh}, with a script instead of Maven. */
 final class UnitScriptTest {
     /** Runs a test that passes, so that its report is left over, and then the run under test. */
-    private static final String SCRIPT =
-            """
+    private static final String SCRIPT = """
             unit=$PWD/../dev/test/unit.sh
             cd "$0"
             mkdir -p a/src/test/java
@@ -29,7 +28,8 @@ final class UnitScriptTest {
             sh "$unit" ATest#method sh maven "$1" "$2"
             """;
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @ParameterizedTest
     @CsvSource({"<testcase/>, 0, 0", "<testcase/>, 1, 1", "<testsuite/>, 0, 2", "'', 0, 2"})

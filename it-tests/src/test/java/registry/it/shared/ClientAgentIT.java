@@ -17,15 +17,16 @@ import registry.it.Node;
 import registry.it.cluster.SharedCluster;
 
 /**
- * Tests how a client agent interacts with other agents. {@link registry.it.RandomCallsIT} compares
- * a client agent's API responses with Consul's.
+ * Tests how a client agent interacts with other agents. {@link registry.it.RandomCallsIT} compares a client agent's API
+ * responses with Consul's.
  */
 final class ClientAgentIT {
     private static Cluster cluster;
     private static Node firstClient;
     private static Node secondClient;
 
-    @TempDir private Path tempDir;
+    @TempDir
+    private Path tempDir;
 
     @BeforeAll
     static void start() {
@@ -38,12 +39,11 @@ final class ClientAgentIT {
     void eventsReachClients() throws Exception {
         firstClient.put("/v1/event/fire/deploy", "now");
         await().until(() -> secondClient.getJson("/v1/event/list?name=deploy").size() == 1);
-        assertThat(
-                        secondClient
-                                .getJson("/v1/event/list?name=deploy")
-                                .get(0)
-                                .get("Payload")
-                                .asText())
+        assertThat(secondClient
+                        .getJson("/v1/event/list?name=deploy")
+                        .get(0)
+                        .get("Payload")
+                        .asText())
                 .isEqualTo("bm93");
     }
 
@@ -51,7 +51,8 @@ final class ClientAgentIT {
     void savesAndRestoresSnapshotThroughClientAgent() throws Exception {
         firstClient.put("/v1/kv/saved", "before");
         var saved = new ByteArrayOutputStream();
-        assertThat(firstClient.client().download("/v1/snapshot", saved).status()).isEqualTo(200);
+        assertThat(firstClient.client().download("/v1/snapshot", saved).status())
+                .isEqualTo(200);
         Path file = Files.write(tempDir.resolve("state.snap"), saved.toByteArray());
         Launcher.Result inspected = firstClient.cli("snapshot", "inspect", file.toString());
         assertThat(inspected.exit()).as(inspected.all()).isZero();
@@ -68,24 +69,22 @@ final class ClientAgentIT {
             Node client = unstartedCluster.node("c1");
             client.spawn();
             await().ignoreExceptions().until(() -> client.get("/v1/agent/self").status() == 200);
-            for (String path :
-                    List.of(
-                            "/v1/kv/a",
-                            "/v1/kv/?keys",
-                            "/v1/catalog/nodes",
-                            "/v1/catalog/nodes?stale",
-                            "/v1/catalog/services",
-                            "/v1/health/service/web?stale",
-                            "/v1/health/state/any?consistent")) {
+            for (String path : List.of(
+                    "/v1/kv/a",
+                    "/v1/kv/?keys",
+                    "/v1/catalog/nodes",
+                    "/v1/catalog/nodes?stale",
+                    "/v1/catalog/services",
+                    "/v1/health/service/web?stale",
+                    "/v1/health/state/any?consistent")) {
                 Response response = client.get(path);
                 assertThat(response.status()).as(path).isEqualTo(500);
                 assertThat(response.text()).as(path).contains("No known Consul servers");
             }
             assertThat(client.get("/v1/status/leader").text()).isEqualTo("\"\"");
             unstartedCluster.node("s1").restart();
-            await().until(() ->
-                    client.get("/v1/catalog/nodes").status() == 200
-                            && client.getJson("/v1/catalog/nodes").size() == 2);
+            await().until(() -> client.get("/v1/catalog/nodes").status() == 200
+                    && client.getJson("/v1/catalog/nodes").size() == 2);
         }
     }
 }

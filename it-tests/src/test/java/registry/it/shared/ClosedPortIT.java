@@ -22,8 +22,8 @@ import registry.it.NodeLogs;
 import registry.it.cluster.SharedCluster;
 
 /**
- * Tests how the cluster behaves when a firewall blocks connections to the server RPC port (8300).
- * The tests block a server's incoming or outgoing connections. Gossip is not blocked.
+ * Tests how the cluster behaves when a firewall blocks connections to the server RPC port (8300). The tests block a
+ * server's incoming or outgoing connections. Gossip is not blocked.
  */
 @ExtendWith(NodeLogs.class)
 final class ClosedPortIT {
@@ -31,8 +31,8 @@ final class ClosedPortIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /**
-     * The period during which a test verifies that the leader does not change. It exceeds the delay
-     * after which an unreachable leader transfers leadership.
+     * The period during which a test verifies that the leader does not change. It exceeds the delay after which an
+     * unreachable leader transfers leadership.
      */
     private static final Duration OBSERVATION_PERIOD = Duration.ofSeconds(17);
 
@@ -45,7 +45,8 @@ final class ClosedPortIT {
         cluster = SharedCluster.healthy();
         Assumptions.assumeTrue(cluster.hasNetwork());
         leader = cluster.awaitLeader();
-        followers = cluster.servers().stream().filter(server -> server != leader).toList();
+        followers =
+                cluster.servers().stream().filter(server -> server != leader).toList();
     }
 
     @AfterEach
@@ -67,15 +68,13 @@ final class ClosedPortIT {
         for (Node node : cluster.nodes()) {
             await().untilAsserted(() -> assertThat(write(node).text()).contains("true"));
         }
-        await().untilAsserted(() ->
-                assertThat(cluster.node("c1").cli("status").out())
-                        .contains(leader.name() + " is not accepting connections from the leader"));
+        await().untilAsserted(() -> assertThat(cluster.node("c1").cli("status").out())
+                .contains(leader.name() + " is not accepting connections from the leader"));
     }
 
     /**
-     * Verifies that the leader does not transfer leadership when no other server could win an
-     * election. The test kills one follower, and blocks the other follower from connecting to the
-     * RPC port of any server.
+     * Verifies that the leader does not transfer leadership when no other server could win an election. The test kills
+     * one follower, and blocks the other follower from connecting to the RPC port of any server.
      */
     @Tag("soak")
     @Test
@@ -98,17 +97,17 @@ final class ClosedPortIT {
     }
 
     /**
-     * Blocks the incoming or outgoing RPC connections of each server in turn. Writes may fail only
-     * on a server whose outgoing connections are blocked, and the error must name the blocked port.
+     * Blocks the incoming or outgoing RPC connections of each server in turn. Writes may fail only on a server whose
+     * outgoing connections are blocked, and the error must name the blocked port.
      */
     @Tag("soak")
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void blockingOneServerDoesNotAffectWritesOnOtherNodes(boolean incoming) {
         for (Node blocked : cluster.servers()) {
-            List<Node> rest = cluster.nodes().stream().filter(node -> node != blocked).toList();
-            cluster.closePort(
-                    incoming ? List.of(blocked) : rest, incoming ? rest : List.of(blocked));
+            List<Node> rest =
+                    cluster.nodes().stream().filter(node -> node != blocked).toList();
+            cluster.closePort(incoming ? List.of(blocked) : rest, incoming ? rest : List.of(blocked));
             for (Node node : cluster.nodes()) {
                 String expected = incoming || node != blocked ? "true" : ":8300 is not responding";
                 await().untilAsserted(() -> assertThat(write(node).text()).contains(expected));

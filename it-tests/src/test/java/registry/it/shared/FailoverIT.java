@@ -21,19 +21,16 @@ import registry.it.Node;
 import registry.it.cluster.SharedCluster;
 
 /**
- * Kills the leader, freezes it, and partitions it from one client agent. Meanwhile, the client
- * agents send requests continuously. Verifies that every request succeeds, that each write is
- * applied exactly once, and that blocking queries keep waking up.
+ * Kills the leader, freezes it, and partitions it from one client agent. Meanwhile, the client agents send requests
+ * continuously. Verifies that every request succeeds, that each write is applied exactly once, and that blocking
+ * queries keep waking up.
  */
 final class FailoverIT {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(20);
 
     private static final Duration REQUEST_INTERVAL = Duration.ofMillis(10);
 
-    /**
-     * The minimum duration of a fault. It gives the cluster enough time to detect an unresponsive
-     * leader.
-     */
+    /** The minimum duration of a fault. It gives the cluster enough time to detect an unresponsive leader. */
     private static final Duration MIN_FAULT_DURATION = Duration.ofSeconds(4);
 
     /** A thread that sends requests in a loop and records their errors and maximum latency. */
@@ -82,8 +79,8 @@ final class FailoverIT {
     }
 
     /**
-     * A worker that increments a counter with check-and-set. It is the only writer of its key, so
-     * every check-and-set must succeed.
+     * A worker that increments a counter with check-and-set. It is the only writer of its key, so every check-and-set
+     * must succeed.
      */
     private static final class Counter extends Worker {
         private final Node node;
@@ -99,8 +96,7 @@ final class FailoverIT {
         @Override
         Response call() throws IOException, InterruptedException {
             byte[] next = Long.toString(value + 1).getBytes(UTF_8);
-            Response writeResponse =
-                    node.client().put(path + "?cas=" + index, next, REQUEST_TIMEOUT);
+            Response writeResponse = node.client().put(path + "?cas=" + index, next, REQUEST_TIMEOUT);
             if (!writeResponse.isOk()) {
                 return writeResponse;
             }
@@ -116,10 +112,7 @@ final class FailoverIT {
         }
     }
 
-    /**
-     * A worker that watches a key with blocking queries and verifies that the index never
-     * decreases.
-     */
+    /** A worker that watches a key with blocking queries and verifies that the index never decreases. */
     private static final class Watcher extends Worker {
         private final Node node;
         private final String path;
@@ -150,26 +143,19 @@ final class FailoverIT {
 
     private record Scenario(String name, FaultAction inject, FaultAction remove) {}
 
-    private static final List<Scenario> SCENARIOS =
-            List.of(
-                    new Scenario(
-                            "kill -9 of the leader",
-                            (cluster, leader) -> leader.kill(),
-                            (cluster, leader) -> {
-                                assertFailoverIsReported(cluster.node("c1"), leader);
-                                leader.restart();
-                            }),
-                    new Scenario(
-                            "frozen leader",
-                            (cluster, leader) -> leader.pause(),
-                            (cluster, leader) -> leader.resume()),
-                    new Scenario(
-                            "leader partitioned from one client",
-                            (cluster, leader) -> {
-                                cluster.cut(leader, cluster.node("c1"));
-                                cluster.cut(cluster.node("c1"), leader);
-                            },
-                            (cluster, leader) -> cluster.heal()));
+    private static final List<Scenario> SCENARIOS = List.of(
+            new Scenario("kill -9 of the leader", (cluster, leader) -> leader.kill(), (cluster, leader) -> {
+                assertFailoverIsReported(cluster.node("c1"), leader);
+                leader.restart();
+            }),
+            new Scenario("frozen leader", (cluster, leader) -> leader.pause(), (cluster, leader) -> leader.resume()),
+            new Scenario(
+                    "leader partitioned from one client",
+                    (cluster, leader) -> {
+                        cluster.cut(leader, cluster.node("c1"));
+                        cluster.cut(cluster.node("c1"), leader);
+                    },
+                    (cluster, leader) -> cluster.heal()));
 
     @Test
     void requestsSucceedAndWritesApplyOnceDuringFailover() throws Exception {
@@ -177,7 +163,9 @@ final class FailoverIT {
         Assumptions.assumeTrue(cluster.hasNetwork());
         Node c1 = cluster.node("c1");
         Node c2 = cluster.node("c2");
-        assertThat(c1.client().put("/v1/kv/failover/c2", new byte[] {'0'}, REQUEST_TIMEOUT).isOk())
+        assertThat(c1.client()
+                        .put("/v1/kv/failover/c2", new byte[] {'0'}, REQUEST_TIMEOUT)
+                        .isOk())
                 .isTrue();
         var counters = List.of(new Counter(c1, "c1"), new Counter(c2, "c2"));
         counters.get(1).index =
@@ -216,32 +204,31 @@ final class FailoverIT {
             assertThat(worker.errors).isEmpty();
         }
         for (Counter counter : counters) {
-            assertThat(c2.client().get(counter.path + "?raw&consistent", REQUEST_TIMEOUT).text())
+            assertThat(c2.client()
+                            .get(counter.path + "?raw&consistent", REQUEST_TIMEOUT)
+                            .text())
                     .isEqualTo(Long.toString(counter.value));
         }
         System.out.printf(
-                "check-and-set through client agents: %d and %d increments, none lost "
-                        + "or duplicated%n",
+                "check-and-set through client agents: %d and %d increments, none lost " + "or duplicated%n",
                 counters.get(0).value, counters.get(1).value);
     }
 
     /**
-     * Waits until each worker has completed 20 more requests or recorded an error. The wait lasts
-     * at least {@code minDelay}.
+     * Waits until each worker has completed 20 more requests or recorded an error. The wait lasts at least
+     * {@code minDelay}.
      */
     private static void awaitProgress(List<Worker> workers, Duration minDelay) {
         var before = workers.stream().map(worker -> worker.successCount.get()).toList();
-        await().pollDelay(minDelay)
-                .pollInterval(Duration.ofMillis(20))
-                .until(() -> {
-                    for (int i = 0; i < workers.size(); i++) {
-                        if (workers.get(i).successCount.get() < before.get(i) + 20
-                                && workers.get(i).errors.isEmpty()) {
-                            return false;
-                        }
-                    }
-                    return true;
-                });
+        await().pollDelay(minDelay).pollInterval(Duration.ofMillis(20)).until(() -> {
+            for (int i = 0; i < workers.size(); i++) {
+                if (workers.get(i).successCount.get() < before.get(i) + 20
+                        && workers.get(i).errors.isEmpty()) {
+                    return false;
+                }
+            }
+            return true;
+        });
     }
 
     private static Duration maxLatency(List<? extends Worker> workers) {
@@ -252,19 +239,17 @@ final class FailoverIT {
     }
 
     /**
-     * Verifies that the health history records the election of the new leader. Also verifies that
-     * Autopilot reports an unknown {@code LastContact} for the killed leader, and for no other
-     * server.
+     * Verifies that the health history records the election of the new leader. Also verifies that Autopilot reports an
+     * unknown {@code LastContact} for the killed leader, and for no other server.
      */
     private static void assertFailoverIsReported(Node client, Node killedLeader) {
         await().untilAsserted(() -> {
             JsonNode autopilot = client.getJson("/v1/operator/autopilot/state");
-            String leader =
-                    autopilot
-                            .path("Servers")
-                            .path(autopilot.path("Leader").asText())
-                            .path("Name")
-                            .asText();
+            String leader = autopilot
+                    .path("Servers")
+                    .path(autopilot.path("Leader").asText())
+                    .path("Name")
+                    .asText();
             assertThat(autopilot.path("Servers"))
                     .filteredOn(server -> server.path("LastContact").asText().equals("-1ns"))
                     .extracting(server -> server.path("Name").asText())

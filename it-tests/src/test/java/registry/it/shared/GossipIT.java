@@ -28,9 +28,9 @@ import registry.it.cluster.SharedCluster;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Tests membership and failure detection with encrypted gossip, as seen by every node and in the
- * catalog. {@code GossipSoakIT} has the long-running variants. {@code MixedFaultsIT} checks for
- * false failures during other faults, such as packet loss.
+ * Tests membership and failure detection with encrypted gossip, as seen by every node and in the catalog.
+ * {@code GossipSoakIT} has the long-running variants. {@code MixedFaultsIT} checks for false failures during other
+ * faults, such as packet loss.
  */
 @ExtendWith(NodeLogs.class)
 final class GossipIT {
@@ -47,12 +47,8 @@ final class GossipIT {
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /**
-     * A script that captures all datagrams sent from port 8301 for three seconds and writes them to
-     * a file.
-     */
-    private static final String CAPTURE_SCRIPT =
-            """
+    /** A script that captures all datagrams sent from port 8301 for three seconds and writes them to a file. */
+    private static final String CAPTURE_SCRIPT = """
             import pickle, socket, sys, time
             raw = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
             raw.settimeout(0.2)
@@ -72,11 +68,10 @@ final class GossipIT {
             """;
 
     /**
-     * A script that replays the captured datagrams. Its arguments are the file, the source address
-     * and the target addresses.
+     * A script that replays the captured datagrams. Its arguments are the file, the source address and the target
+     * addresses.
      */
-    private static final String REPLAY_SCRIPT =
-            """
+    private static final String REPLAY_SCRIPT = """
             import pickle, socket, sys, time
             out = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
             out.bind((sys.argv[2], 8301))
@@ -88,7 +83,8 @@ final class GossipIT {
             print(len(recorded))
             """;
 
-    @TempDir private Path tempDir;
+    @TempDir
+    private Path tempDir;
 
     private Cluster cluster;
     private MembershipObservations observations;
@@ -122,18 +118,17 @@ final class GossipIT {
     }
 
     private static void awaitHealth(Node observer, Node subject, String status) {
-        await().ignoreExceptionsInstanceOf(IOException.class)
-                .untilAsserted(() -> {
-                    JsonNode check = serfHealthChecks(observer).get(subject.name());
-                    assertThat(check == null ? "none" : check.path("Status").asText())
-                            .as("%s, seen by %s", subject, observer)
-                            .isEqualTo(status);
-                });
+        await().ignoreExceptionsInstanceOf(IOException.class).untilAsserted(() -> {
+            JsonNode check = serfHealthChecks(observer).get(subject.name());
+            assertThat(check == null ? "none" : check.path("Status").asText())
+                    .as("%s, seen by %s", subject, observer)
+                    .isEqualTo(status);
+        });
     }
 
     /**
-     * Verifies that a short outage does not mark a node as failed. A failed node would lose its
-     * sessions, and its services would be removed from discovery.
+     * Verifies that a short outage does not mark a node as failed. A failed node would lose its sessions, and its
+     * services would be removed from discovery.
      */
     @Test
     void outageUnderFiveSecondsDoesNotMarkNodeAsFailed() {
@@ -149,11 +144,7 @@ final class GossipIT {
         Node leader = cluster.awaitLeader();
         Node restarted = others(leader, frozen, partitioned).getFirst();
         Map<String, JsonNode> before = serfHealthChecks(leader);
-        List<String> sessions =
-                List.of(
-                        createSession(frozen),
-                        createSession(partitioned),
-                        createSession(restarted));
+        List<String> sessions = List.of(createSession(frozen), createSession(partitioned), createSession(restarted));
 
         long stopped = System.nanoTime();
         restarted.agent().signal("TERM");
@@ -191,8 +182,8 @@ final class GossipIT {
     }
 
     /**
-     * Simulates a replay attack. Without the gossip key, an attacker cannot forge datagrams but can
-     * still capture and resend a member's datagrams.
+     * Simulates a replay attack. Without the gossip key, an attacker cannot forge datagrams but can still capture and
+     * resend a member's datagrams.
      */
     @Test
     @RequiresPrograms("python3")
@@ -204,16 +195,12 @@ final class GossipIT {
         long killed = System.nanoTime();
         victim.agent().process().destroyForcibly();
         List<Node> others = others(victim);
-        Duration elapsed =
-                MembershipObservations.awaitStatus(
-                        others, "c2", MembershipObservations.FAILED, killed);
+        Duration elapsed = MembershipObservations.awaitStatus(others, "c2", MembershipObservations.FAILED, killed);
         report("time until all members detect a killed process", elapsed);
-        var replayArguments =
-                new ArrayList<String>(List.of(recording.toString(), victim.address()));
+        var replayArguments = new ArrayList<String>(List.of(recording.toString(), victim.address()));
         others.forEach(other -> replayArguments.add(other.address()));
-        Thread attacker =
-                Thread.startVirtualThread(() ->
-                        runPython(victim, REPLAY_SCRIPT, replayArguments.toArray(String[]::new)));
+        Thread attacker = Thread.startVirtualThread(
+                () -> runPython(victim, REPLAY_SCRIPT, replayArguments.toArray(String[]::new)));
         while (attacker.isAlive()) {
             for (Node other : others) {
                 assertThat(reportedStatus(other, "c2")).isEqualTo(MembershipObservations.FAILED);
@@ -248,8 +235,7 @@ final class GossipIT {
         long startNanos = System.nanoTime();
         Thread command = Thread.startVirtualThread(leaver::leave);
         Duration elapsed =
-                MembershipObservations.awaitStatus(
-                        others(leaver), "c2", MembershipObservations.LEFT, startNanos);
+                MembershipObservations.awaitStatus(others(leaver), "c2", MembershipObservations.LEFT, startNanos);
         report("time until all members see a graceful leave, including CLI startup", elapsed);
         await().untilAsserted(() ->
                 assertThat(cliNode.get("/v1/catalog/nodes").text()).doesNotContain("\"c2\""));
@@ -257,27 +243,24 @@ final class GossipIT {
 
         assertThat(cliNode.cli("members").out())
                 .startsWith("Node  Address         Status  Type    Build  Protocol  DC   Segment\n")
-                .contains(
-                        "c2    %s:8301  left    client  1.9.8  2         dc1  <default>"
-                                .formatted(leaver.address()))
-                .contains(
-                        "s1    %s:8301  alive   server  1.9.8  2         dc1  <all>"
-                                .formatted(cliNode.address()));
-        assertThat(cliNode.cli("members", "-status=left", "-detailed").out().lines().skip(1))
+                .contains("c2    %s:8301  left    client  1.9.8  2         dc1  <default>".formatted(leaver.address()))
+                .contains("s1    %s:8301  alive   server  1.9.8  2         dc1  <all>".formatted(cliNode.address()));
+        assertThat(cliNode.cli("members", "-status=left", "-detailed")
+                        .out()
+                        .lines()
+                        .skip(1))
                 .singleElement()
                 .asString()
                 .startsWith("c2    " + leaver.address() + ":8301  left    acls=0,build=1.9.8:");
         assertThat(cliNode.cli("members", "-status=failed").exit()).isEqualTo(2);
         assertThat(cliNode.cli("members", "-wan").out().lines()).hasSize(4);
-        assertThat(cliNode.cli("force-leave", "-prune", "c2"))
-                .isEqualTo(new Launcher.Result(0, "", ""));
+        assertThat(cliNode.cli("force-leave", "-prune", "c2")).isEqualTo(new Launcher.Result(0, "", ""));
         MembershipObservations.awaitStatus(others(leaver), "c2", 0, System.nanoTime());
     }
 
     /**
-     * Verifies that only the majority side of a partition marks nodes as failed in the catalog.
-     * Also verifies that a node that the majority has forced to leave rejoins when the partition
-     * heals.
+     * Verifies that only the majority side of a partition marks nodes as failed in the catalog. Also verifies that a
+     * node that the majority has forced to leave rejoins when the partition heals.
      */
     @Test
     void minorityPartitionDoesNotMarkNodesAsFailedInCatalog() throws Exception {
@@ -291,17 +274,13 @@ final class GossipIT {
         long partitionedAt = System.nanoTime();
         cluster.isolate(leader, client);
         Duration elapsed =
-                MembershipObservations.awaitStatus(
-                        majority, "c1", MembershipObservations.FAILED, partitionedAt);
+                MembershipObservations.awaitStatus(majority, "c1", MembershipObservations.FAILED, partitionedAt);
         report("time until the majority detects an unreachable host", elapsed);
         awaitHealth(witness, leader, "critical");
         awaitHealth(witness, client, "critical");
         for (Node lost : majority) {
             MembershipObservations.awaitStatus(
-                    List.of(leader, client),
-                    lost.name(),
-                    MembershipObservations.FAILED,
-                    System.nanoTime());
+                    List.of(leader, client), lost.name(), MembershipObservations.FAILED, System.nanoTime());
         }
         LockSupport.parkNanos(Duration.ofSeconds(2).toNanos());
         assertThat(serfHealthChecks(leader)).hasSize(5);
@@ -309,15 +288,13 @@ final class GossipIT {
                 .allMatch(check -> check.path("Status").asText().equals("passing"));
 
         assertThat(witness.cli("force-leave", "c1").exit()).isZero();
-        MembershipObservations.awaitStatus(
-                majority, "c1", MembershipObservations.LEFT, System.nanoTime());
+        MembershipObservations.awaitStatus(majority, "c1", MembershipObservations.LEFT, System.nanoTime());
         cluster.heal();
         long healed = System.nanoTime();
         Duration convergenceTime = Duration.ZERO;
         for (Node node : cluster.nodes()) {
-            convergenceTime =
-                    MembershipObservations.awaitStatus(
-                            cluster.nodes(), node.name(), MembershipObservations.ALIVE, healed);
+            convergenceTime = MembershipObservations.awaitStatus(
+                    cluster.nodes(), node.name(), MembershipObservations.ALIVE, healed);
         }
         report("time until membership converges after a partition heals", convergenceTime);
         awaitHealth(witness, leader, "passing");

@@ -18,8 +18,8 @@ import registry.it.NodeLogs;
 import registry.it.cluster.SharedCluster;
 
 /**
- * Verifies that anti-entropy keeps the agents' registrations in the catalog. {@link GossipIT} tests
- * how membership changes reach the catalog.
+ * Verifies that anti-entropy keeps the agents' registrations in the catalog. {@link GossipIT} tests how membership
+ * changes reach the catalog.
  */
 @ExtendWith(NodeLogs.class)
 final class ReconciliationIT {
@@ -36,10 +36,7 @@ final class ReconciliationIT {
 
     private static long millisUntil(Duration timeout, ThrowingRunnable assertion) {
         long startNanos = System.nanoTime();
-        await().pollDelay(Duration.ZERO)
-                .atMost(timeout)
-                .ignoreExceptions()
-                .untilAsserted(assertion);
+        await().pollDelay(Duration.ZERO).atMost(timeout).ignoreExceptions().untilAsserted(assertion);
         return Duration.ofNanos(System.nanoTime() - startNanos).toMillis();
     }
 
@@ -49,19 +46,17 @@ final class ReconciliationIT {
                 "/v1/agent/service/register",
                 "{\"Name\":\"kept\",\"Check\":{\"CheckID\":\"kept-ttl\",\"TTL\":\"600s\",\"Status\":\"passing\"}}");
         millisUntil(WAIT_TIMEOUT, this::assertFullyRegistered);
-        for (String deregistration :
-                List.of(
-                        "{\"Node\":\"c1\",\"ServiceID\":\"kept\"}",
-                        "{\"Node\":\"c1\",\"CheckID\":\"kept-ttl\"}",
-                        "{\"Node\":\"c1\",\"CheckID\":\"serfHealth\"}",
-                        "{\"Node\":\"c1\"}")) {
+        for (String deregistration : List.of(
+                "{\"Node\":\"c1\",\"ServiceID\":\"kept\"}",
+                "{\"Node\":\"c1\",\"CheckID\":\"kept-ttl\"}",
+                "{\"Node\":\"c1\",\"CheckID\":\"serfHealth\"}",
+                "{\"Node\":\"c1\"}")) {
             c2.put("/v1/catalog/deregister", deregistration);
             // The agent restores the entry quickly because it watches its own node in the catalog.
             // Otherwise, the next full sync would restore it, up to five minutes later.
             long restoreMillis = millisUntil(Duration.ofSeconds(30), this::assertFullyRegistered);
             System.out.printf(
-                    "%s deregistered through the catalog API: restored after %d ms%n",
-                    deregistration, restoreMillis);
+                    "%s deregistered through the catalog API: restored after %d ms%n", deregistration, restoreMillis);
         }
         c1.put("/v1/agent/service/deregister/kept", "");
     }
@@ -73,8 +68,8 @@ final class ReconciliationIT {
     }
 
     /**
-     * Verifies that acknowledged registrations survive a crash of all nodes. This includes
-     * registrations that an agent acknowledged while no server was running.
+     * Verifies that acknowledged registrations survive a crash of all nodes. This includes registrations that an agent
+     * acknowledged while no server was running.
      */
     @Test
     void acknowledgedRegistrationSurvivesCrashOfAllNodes() throws Exception {
@@ -83,23 +78,15 @@ final class ReconciliationIT {
         registerOnBothClients("sworn-2");
         cluster.kill(cluster.clients());
         cluster.restart(cluster.nodes());
-        long restoreMillis =
-                millisUntil(
-                        Duration.ofSeconds(60),
-                        () ->
-                                assertThat(c2.getJson("/v1/catalog/service/sworn"))
-                                        .extracting(row ->
-                                                row.get("Node").asText()
-                                                        + " "
-                                                        + row.get("ServiceID").asText())
-                                        .containsExactlyInAnyOrder(
-                                                "c1 sworn-1",
-                                                "c1 sworn-2",
-                                                "c2 sworn-1",
-                                                "c2 sworn-2"));
+        long restoreMillis = millisUntil(
+                Duration.ofSeconds(60),
+                () -> assertThat(c2.getJson("/v1/catalog/service/sworn"))
+                        .extracting(row -> row.get("Node").asText()
+                                + " "
+                                + row.get("ServiceID").asText())
+                        .containsExactlyInAnyOrder("c1 sworn-1", "c1 sworn-2", "c2 sworn-1", "c2 sworn-2"));
         System.out.printf(
-                "restart of all nodes: registrations were in the catalog %d ms after "
-                        + "the agents were ready%n",
+                "restart of all nodes: registrations were in the catalog %d ms after " + "the agents were ready%n",
                 restoreMillis);
         for (Node node : cluster.clients()) {
             node.put("/v1/agent/service/deregister/sworn-1", "");
@@ -110,11 +97,10 @@ final class ReconciliationIT {
     private void registerOnBothClients(String id) throws Exception {
         String body = "{\"Name\":\"sworn\",\"ID\":\"" + id + "\"}";
         try (var executor = Executors.newVirtualThreadPerTaskExecutor()) {
-            var other =
-                    executor.submit(() -> {
-                        c2.put("/v1/agent/service/register", body);
-                        return true;
-                    });
+            var other = executor.submit(() -> {
+                c2.put("/v1/agent/service/register", body);
+                return true;
+            });
             c1.put("/v1/agent/service/register", body);
             assertThat(other.get()).isTrue();
         }

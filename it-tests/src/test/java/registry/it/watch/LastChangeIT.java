@@ -29,8 +29,8 @@ import registry.it.docs.OpenApi;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Tests that after a burst of changes and then silence, every observer reaches the last change
- * without the help of a timeout or a periodic refresh. For each {@link Topic}, the test does this:
+ * Tests that after a burst of changes and then silence, every observer reaches the last change without the help of a
+ * timeout or a periodic refresh. For each {@link Topic}, the test does this:
  *
  * <ol>
  *   <li>It starts a {@link Watcher} for each query on each agent, with a random token and mode.
@@ -47,26 +47,25 @@ final class LastChangeIT {
 
     private final Random random = new Random(Long.getLong("registry.seed", 1));
     private final List<Watcher> watchers = new ArrayList<>();
-    @TempDir private Path directory;
+
+    @TempDir
+    private Path directory;
+
     private int version;
     private int observations;
     private int leaderChanges;
 
     @Test
     void coversEveryBlockingRoute() throws IOException {
-        List<String> watched =
-                Topic.ALL.stream()
-                        .flatMap(topic -> topic.paths().stream())
-                        .map(path -> "/v1/" + path.split("\\?")[0])
-                        .toList();
+        List<String> watched = Topic.ALL.stream()
+                .flatMap(topic -> topic.paths().stream())
+                .map(path -> "/v1/" + path.split("\\?")[0])
+                .toList();
 
         assertThat(OpenApi.read(Path.of("..")).operations())
-                .filteredOn(operation ->
-                        operation.parameters().stream()
-                                .anyMatch(parameter ->
-                                        parameter.path("name").asText().equals("wait")))
-                .map(operation ->
-                        operation.path().replace("{key}", ".+").replaceAll("\\{.*?}", "[^/]+"))
+                .filteredOn(operation -> operation.parameters().stream()
+                        .anyMatch(parameter -> parameter.path("name").asText().equals("wait")))
+                .map(operation -> operation.path().replace("{key}", ".+").replaceAll("\\{.*?}", "[^/]+"))
                 .isNotEmpty()
                 .allMatch(route -> watched.stream().anyMatch(path -> path.matches(route)));
     }
@@ -99,9 +98,7 @@ final class LastChangeIT {
             }
         } finally {
             watchers.forEach(Watcher::close);
-            System.out.printf(
-                    "%d changes, %d leader changes, %d observations%n",
-                    version, leaderChanges, observations);
+            System.out.printf("%d changes, %d leader changes, %d observations%n", version, leaderChanges, observations);
         }
     }
 
@@ -152,15 +149,11 @@ final class LastChangeIT {
     }
 
     private void awaitLastChange(Site site) {
-        var promptly =
-                awaitWakeUp()
-                        .pollInSameThread()
-                        .pollDelay(Duration.ZERO)
-                        .pollInterval(Duration.ofMillis(20));
+        var promptly = awaitWakeUp().pollInSameThread().pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(20));
         promptly.untilAsserted(site::assertBuiltInObserversAreCurrent);
         for (Watcher watcher : watchers) {
-            promptly.untilAsserted(() ->
-                    assertThat(watcher.last()).as("%s", watcher).isEqualTo(watcher.current()));
+            promptly.untilAsserted(
+                    () -> assertThat(watcher.last()).as("%s", watcher).isEqualTo(watcher.current()));
             assertThat(watcher.last().status()).as("%s", watcher).isIn(200, 404);
             observations++;
         }
@@ -174,8 +167,8 @@ final class LastChangeIT {
         for (Node agent : site.agentsFor(path)) {
             for (String mode : MODES) {
                 // A follower rejects a token that it has not received yet.
-                await().until(() ->
-                        agent.sendAs(secret, "GET", "/v1/" + path + "&dc=dc1&stale", "").isOk());
+                await().until(() -> agent.sendAs(secret, "GET", "/v1/" + path + "&dc=dc1&stale", "")
+                        .isOk());
                 watchers.add(new Watcher(site, agent, secret, "/v1/" + path, mode));
             }
         }
@@ -184,18 +177,11 @@ final class LastChangeIT {
         // Only an open query returns, so change the policy until it has met one of each watcher.
         Watcher.Result initial = watchers.getFirst().last();
         var granted = new AtomicInteger();
-        awaitWakeUp()
-                .pollInterval(Duration.ofMillis(100))
-                .untilAsserted(() -> {
-                    var policy =
-                            Map.of(
-                                    "Name",
-                                    secret,
-                                    "Rules",
-                                    rulesForIdleKey(granted.incrementAndGet()));
-                    site.put("acl/policy/" + token.at("/Policies/0/ID").asText(), policy);
-                    assertThat(watchers).noneMatch(watcher -> watcher.last().equals(initial));
-                });
+        awaitWakeUp().pollInterval(Duration.ofMillis(100)).untilAsserted(() -> {
+            var policy = Map.of("Name", secret, "Rules", rulesForIdleKey(granted.incrementAndGet()));
+            site.put("acl/policy/" + token.at("/Policies/0/ID").asText(), policy);
+            assertThat(watchers).noneMatch(watcher -> watcher.last().equals(initial));
+        });
         for (Watcher watcher : watchers) {
             assertThat(watcher.current().body().findValuesAsText("Key"))
                     .filteredOn(key -> key.contains("idle"))
@@ -208,10 +194,9 @@ final class LastChangeIT {
 
         site.delete("acl/token/" + token.get("AccessorID").asText());
         awaitWakeUp()
-                .untilAsserted(() ->
-                        assertThat(watchers)
-                                .allMatch(watcher ->
-                                        watcher.isCached() || watcher.last().status() == 403));
+                .untilAsserted(() -> assertThat(watchers)
+                        .allMatch(
+                                watcher -> watcher.isCached() || watcher.last().status() == 403));
         stopWatchers();
     }
 
@@ -219,8 +204,7 @@ final class LastChangeIT {
         return """
         key_prefix "many/live/" { policy = "read" }
         key "many/idle/%d" { policy = "read" }
-        """
-                .formatted(number);
+        """.formatted(number);
     }
 
     private void stopWatchers() {

@@ -26,8 +26,8 @@ import registry.it.Node;
 import registry.it.haproxy.HaproxyEnvironment;
 
 /**
- * Three servers with ACLs, and a client agent with configured watches and HAProxy. A federated site
- * also has a second datacenter with a server and a client agent. All data is in the first one.
+ * Three servers with ACLs, and a client agent with configured watches and HAProxy. A federated site also has a second
+ * datacenter with a server and a client agent. All data is in the first one.
  *
  * <p>Paths are relative to {@code /v1/}, and request bodies are sent as JSON.
  */
@@ -43,8 +43,7 @@ final class Site implements AutoCloseable {
     /** More rows than a server filters on a request's own thread. */
     static final int IDLE_ROWS = 300;
 
-    private static final String APPLICATION_RULES =
-            """
+    private static final String APPLICATION_RULES = """
             key_prefix "few/live/" { policy = "read" }
             key_prefix "many/live/" { policy = "read" }
             key_prefix "large/" { policy = "read" }
@@ -57,8 +56,7 @@ final class Site implements AutoCloseable {
             query_prefix "web" { policy = "read" }
             event "deploy" { policy = "read" }
             """;
-    private static final String IDLE_RULES =
-            """
+    private static final String IDLE_RULES = """
             key_prefix "many/" { policy = "read" }
             node "idle" { policy = "read" }
             """;
@@ -77,18 +75,17 @@ final class Site implements AutoCloseable {
 
     Site(boolean federated) throws IOException {
         watchHandler = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-        cluster =
-                Cluster.of(3)
-                        .later(federated ? 1 : 0)
-                        .clients(federated ? 2 : 1)
-                        .onLoopback()
-                        .token(MANAGEMENT)
-                        .with("primary_datacenter", "dc1")
-                        .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
-                        // A busy host must not cause an election, which would wake all queries.
-                        .with("performance", Map.of("raft_multiplier", 5))
-                        .with("acl", acl(Map.of("default", APPLICATION)))
-                        .prepare();
+        cluster = Cluster.of(3)
+                .later(federated ? 1 : 0)
+                .clients(federated ? 2 : 1)
+                .onLoopback()
+                .token(MANAGEMENT)
+                .with("primary_datacenter", "dc1")
+                .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
+                // A busy host must not cause an election, which would wake all queries.
+                .with("performance", Map.of("raft_multiplier", 5))
+                .with("acl", acl(Map.of("default", APPLICATION)))
+                .prepare();
         servers = cluster.servers().subList(0, 3);
     }
 
@@ -98,33 +95,26 @@ final class Site implements AutoCloseable {
 
     void start(Path directory) throws Exception {
         for (Node server : servers) {
-            server.agent()
-                    .reconfigure(
-                            "acl",
-                            acl(Map.of("initial_management", MANAGEMENT, "default", APPLICATION)));
+            server.agent().reconfigure("acl", acl(Map.of("initial_management", MANAGEMENT, "default", APPLICATION)));
         }
         cluster.restart(servers);
-        await().ignoreExceptions().until(() -> servers.getFirst().get("/v1/acl/token/self").isOk());
+        await().ignoreExceptions()
+                .until(() -> servers.getFirst().get("/v1/acl/token/self").isOk());
         createToken(APPLICATION, APPLICATION_RULES);
         createToken(READER, APPLICATION_RULES + IDLE_RULES);
         writeIdleData();
         configureWatches();
         client().restart();
         registerLocalService(0);
-        haproxy =
-                HaproxyEnvironment.start(
-                        directory,
-                        client().agent(),
-                        proxy ->
-                                proxy.writeConfig(
-                                        "",
-                                        """
+        haproxy = HaproxyEnvironment.start(
+                directory,
+                client().agent(),
+                proxy -> proxy.writeConfig("", """
                                         token: %s
                                         wait: 10m
                                         services:
                                           web: {bind: "127.0.0.1:%d", check: {type: none}}
-                                        """
-                                                .formatted(APPLICATION, proxy.frontendPort())));
+                                        """.formatted(APPLICATION, proxy.frontendPort())));
         if (cluster.servers().size() > servers.size()) {
             startSecondDatacenter();
         }
@@ -133,15 +123,17 @@ final class Site implements AutoCloseable {
     private void startSecondDatacenter() {
         Node server = cluster.node("s4");
         server.agent().reconfigure("bootstrap_expect", 1);
-        server.agent().reconfigure("retry_join_wan", servers.stream().map(Node::address).toList());
         server.agent()
-                .reconfigure("acl", acl(Map.of("replication", MANAGEMENT, "default", APPLICATION)));
+                .reconfigure(
+                        "retry_join_wan", servers.stream().map(Node::address).toList());
+        server.agent().reconfigure("acl", acl(Map.of("replication", MANAGEMENT, "default", APPLICATION)));
         for (Node node : List.of(server, cluster.node("c2"))) {
             node.agent().reconfigure("datacenter", "dc2");
             node.agent().reconfigure("retry_join", List.of(server.address()));
             node.restart();
             await().ignoreExceptions()
-                    .until(() -> node.sendAs(READER, "GET", "/v1/catalog/nodes?dc=dc1", "").isOk());
+                    .until(() -> node.sendAs(READER, "GET", "/v1/catalog/nodes?dc=dc1", "")
+                            .isOk());
         }
     }
 
@@ -173,15 +165,13 @@ final class Site implements AutoCloseable {
             watches.add(watch("service", "service", service, "health/service/" + service));
         }
         client().agent().reconfigure("watches", watches);
-        watchHandler.createContext(
-                "/",
-                exchange -> {
-                    try (exchange) {
-                        String path = exchange.getRequestURI().toString().substring(1);
-                        delivered.put(path, Json.tree(exchange.getRequestBody().readAllBytes()));
-                        exchange.sendResponseHeaders(200, -1);
-                    }
-                });
+        watchHandler.createContext("/", exchange -> {
+            try (exchange) {
+                String path = exchange.getRequestURI().toString().substring(1);
+                delivered.put(path, Json.tree(exchange.getRequestBody().readAllBytes()));
+                exchange.sendResponseHeaders(200, -1);
+            }
+        });
         watchHandler.start();
     }
 
@@ -215,10 +205,7 @@ final class Site implements AutoCloseable {
         return cluster.node("c1");
     }
 
-    /**
-     * Replaces {@code {query}} with the prepared query's ID, and {@code {session}} with that of a
-     * new session.
-     */
+    /** Replaces {@code {query}} with the prepared query's ID, and {@code {session}} with that of a new session. */
     String resolve(String path) {
         return path.contains("{session}")
                 ? path.replace("{session}", createSession("watched"))
@@ -239,9 +226,7 @@ final class Site implements AutoCloseable {
 
     void registerLocalService(int version) throws Exception {
         localTag = "v" + version;
-        client().put(
-                        "/v1/agent/service/register",
-                        Json.write(Map.of("Name", "local", "Tags", List.of(localTag))));
+        client().put("/v1/agent/service/register", Json.write(Map.of("Name", "local", "Tags", List.of(localTag))));
     }
 
     Response put(String path, Object body) {
@@ -265,12 +250,11 @@ final class Site implements AutoCloseable {
     /** Sends a request, and repeats it only while the leader changes. */
     private Response send(String token, String method, String path, String body) {
         Node agent = client().agent().isAlive() ? client() : servers.getFirst();
-        Response response =
-                await().pollInSameThread()
-                        .pollDelay(Duration.ZERO)
-                        .until(
-                                () -> agent.sendAs(token, method, "/v1/" + path, body),
-                                sent -> sent.status() < 500 || !changingLeader);
+        Response response = await().pollInSameThread()
+                .pollDelay(Duration.ZERO)
+                .until(
+                        () -> agent.sendAs(token, method, "/v1/" + path, body),
+                        sent -> sent.status() < 500 || !changingLeader);
         assertThat(response.status())
                 .as("%s %s: %s", method, path, response.text())
                 .isIn(200, method.equals("GET") ? 404 : 200);
@@ -281,21 +265,22 @@ final class Site implements AutoCloseable {
     void assertBuiltInObserversAreCurrent() throws IOException {
         assertThat(read("catalog/service/local").at("/0/ServiceTags/0").asText())
                 .isEqualTo(localTag);
-        delivered.forEach((path, result) ->
-                assertThat(result.findValuesAsText("ModifyIndex"))
-                        .as("configured watch of " + path)
-                        .isEqualTo(read(path).findValuesAsText("ModifyIndex")));
+        delivered.forEach((path, result) -> assertThat(result.findValuesAsText("ModifyIndex"))
+                .as("configured watch of " + path)
+                .isEqualTo(read(path).findValuesAsText("ModifyIndex")));
         List<JsonNode> healthy = read("health/service/web?passing").findValues("Service");
         assertThat(haproxy.servingPorts("web"))
                 .as("HAProxy")
-                .hasSameElementsAs(healthy.stream().map(web -> web.get("Port").asInt()).toList());
+                .hasSameElementsAs(
+                        healthy.stream().map(web -> web.get("Port").asInt()).toList());
         for (Node agent : cluster.nodes()) {
             try (var socket = agent.openDnsSocket()) {
                 assertThat(Dns.lookup(socket, "web.service.dc1.consul", WAIT_TIMEOUT))
                         .as("DNS of " + agent)
                         .map(Dns.ARecord::address)
-                        .hasSameElementsAs(
-                                healthy.stream().map(web -> web.get("Address").asText()).toList());
+                        .hasSameElementsAs(healthy.stream()
+                                .map(web -> web.get("Address").asText())
+                                .toList());
             }
         }
     }
@@ -309,17 +294,14 @@ final class Site implements AutoCloseable {
         changingLeader = changing;
     }
 
-    /**
-     * Transfers the leadership or kills the leader, and waits until all agents serve reads again.
-     */
+    /** Transfers the leadership or kills the leader, and waits until all agents serve reads again. */
     void changeLeader(boolean kill) {
         String address = read("status/leader").asText();
         if (kill) {
-            Node leader =
-                    servers.stream()
-                            .filter(server -> address.startsWith(server.address() + ":"))
-                            .findFirst()
-                            .orElseThrow();
+            Node leader = servers.stream()
+                    .filter(server -> address.startsWith(server.address() + ":"))
+                    .findFirst()
+                    .orElseThrow();
             leader.kill();
             leader.restart();
         } else {
@@ -327,7 +309,8 @@ final class Site implements AutoCloseable {
         }
         for (Node agent : cluster.nodes()) {
             await().ignoreExceptions()
-                    .until(() -> agent.get("/v1/catalog/nodes?dc=dc1&consistent").isOk());
+                    .until(() ->
+                            agent.get("/v1/catalog/nodes?dc=dc1&consistent").isOk());
         }
     }
 

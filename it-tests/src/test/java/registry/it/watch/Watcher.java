@@ -17,8 +17,8 @@ import registry.common.client.RegistryClient.Response;
 import registry.it.Node;
 
 /**
- * A client that repeats one blocking query. Its wait time outlasts every assertion, and it keeps
- * its index after an error, so only a wakeup brings it up to date.
+ * A client that repeats one blocking query. Its wait time outlasts every assertion, and it keeps its index after an
+ * error, so only a wakeup brings it up to date.
  */
 final class Watcher implements AutoCloseable {
     private static final Duration RETRY_DELAY = Duration.ofMillis(100);
@@ -57,10 +57,9 @@ final class Watcher implements AutoCloseable {
         this.path = path + (path.contains("?") ? "&" : "?") + "dc=dc1&";
         this.mode = mode;
         client = new RegistryClient(agent.client().agent(), token);
-        thread =
-                Thread.ofVirtual()
-                        .uncaughtExceptionHandler((_, e) -> failure = e)
-                        .start(this::watch);
+        thread = Thread.ofVirtual()
+                .uncaughtExceptionHandler((_, e) -> failure = e)
+                .start(this::watch);
     }
 
     private void watch() {
@@ -84,12 +83,7 @@ final class Watcher implements AutoCloseable {
         // With a sink, the client reports a truncated response instead of repeating the request.
         var body = new ByteArrayOutputStream();
         Response response =
-                client.send(
-                        "GET",
-                        path + mode + "&wait=10m" + cursor,
-                        new byte[0],
-                        Duration.ofHours(1),
-                        body);
+                client.send("GET", path + mode + "&wait=10m" + cursor, new byte[0], Duration.ofHours(1), body);
         if (!Set.of(200, 403, 404).contains(response.status())) {
             throw new IOException(response.status() + " " + response.text());
         }
@@ -99,8 +93,8 @@ final class Watcher implements AutoCloseable {
                 ? ""
                 : response.header("X-Consul-ContentHash")
                         .map(hash -> "&hash=" + hash)
-                        .orElseGet(
-                                () -> "&index=" + response.header("X-Consul-Index").orElseThrow());
+                        .orElseGet(() ->
+                                "&index=" + response.header("X-Consul-Index").orElseThrow());
     }
 
     /** Returns the last response, or throws if any query has failed. */

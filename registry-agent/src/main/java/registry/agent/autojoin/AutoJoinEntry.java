@@ -13,8 +13,8 @@ import registry.api.duration.GoDuration;
 import registry.common.net.IpAddresses;
 
 /**
- * A join entry that obtains its addresses from a cloud provider or a command. The syntax is that of
- * HashiCorp's go-discover and go-netaddrs. This class is immutable.
+ * A join entry that obtains its addresses from a cloud provider or a command. The syntax is that of HashiCorp's
+ * go-discover and go-netaddrs. This class is immutable.
  */
 public final class AutoJoinEntry {
     private static final String EXEC = "exec=";
@@ -34,8 +34,7 @@ public final class AutoJoinEntry {
     /**
      * Parses an entry without looking it up.
      *
-     * @throws IllegalArgumentException if the entry is malformed or unsupported. The message
-     *     contains no secret.
+     * @throws IllegalArgumentException if the entry is malformed or unsupported. The message contains no secret.
      */
     public static AutoJoinEntry parse(String text) {
         if (text.startsWith(EXEC)) {
@@ -44,23 +43,20 @@ public final class AutoJoinEntry {
         }
         var keys = new ProviderKeys(text);
         String provider = keys.take("provider").orElse("");
-        AddressSource source =
-                switch (provider) {
-                    case "aws" -> new AwsSource(keys);
-                    case "gce" -> new GceSource(keys);
-                    default ->
-                            throw new IllegalArgumentException(
-                                    "found provider %s, expected aws or gce"
-                                            .formatted(ProviderKeys.quote(provider)));
-                };
+        AddressSource source = switch (provider) {
+            case "aws" -> new AwsSource(keys);
+            case "gce" -> new GceSource(keys);
+            default ->
+                throw new IllegalArgumentException(
+                        "found provider %s, expected aws or gce".formatted(ProviderKeys.quote(provider)));
+        };
         keys.rejectRemaining();
         return new AutoJoinEntry(keys.name(), source);
     }
 
     /**
-     * Returns the entry without its credentials, endpoint and command arguments. The name
-     * represents the entry in messages and in the data directory, so changing its format changes
-     * the join addresses of existing agents.
+     * Returns the entry without its credentials, endpoint and command arguments. The name represents the entry in
+     * messages and in the data directory, so changing its format changes the join addresses of existing agents.
      */
     public String name() {
         return name;
@@ -77,13 +73,11 @@ public final class AutoJoinEntry {
      * @throws NoAddressesException if the lookup finds nothing
      * @throws IOException if the lookup fails. The message contains no secret.
      */
-    public List<String> lookUp(Map<String, String> environment)
-            throws IOException, InterruptedException {
+    public List<String> lookUp(Map<String, String> environment) throws IOException, InterruptedException {
         return lookUp(environment, LOOKUP_TIMEOUT);
     }
 
-    List<String> lookUp(Map<String, String> environment, Duration timeout)
-            throws IOException, InterruptedException {
+    List<String> lookUp(Map<String, String> environment, Duration timeout) throws IOException, InterruptedException {
         var lookup = new FutureTask<>(() -> source.find(environment));
         Thread thread = Thread.ofPlatform().daemon().name("auto-join-lookup").start(lookup);
         try {
@@ -105,8 +99,7 @@ public final class AutoJoinEntry {
         for (int i = 0; i < found.size(); i++) {
             if (!IpAddresses.isIp(found.get(i)) && !IpAddresses.isIpWithPort(found.get(i))) {
                 // A command can print anything, including its secrets.
-                throw new IOException(
-                        "result %d of %d is not an IP address".formatted(i + 1, found.size()));
+                throw new IOException("result %d of %d is not an IP address".formatted(i + 1, found.size()));
             }
         }
         return found.stream().distinct().sorted().toList();

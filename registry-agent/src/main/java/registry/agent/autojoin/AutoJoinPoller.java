@@ -10,15 +10,14 @@ import registry.common.task.Clock;
 import registry.common.task.Loop;
 
 /**
- * The latest addresses of one {@link AutoJoinEntry}. Lookups run in the background on their own
- * schedule, because a whole cloud account shares the quota of its API:
+ * The latest addresses of one {@link AutoJoinEntry}. Lookups run in the background on their own schedule, because a
+ * whole cloud account shares the quota of its API:
  *
  * <ol>
  *   <li>The first four delays are 1, 2, 4 and 8 seconds, because hosts often start together.
  *   <li>Later delays are the retry interval, which also limits the first ones.
- *   <li>While the agent is settled, a lookup is skipped unless the last one is five minutes old.
- *       The early lookups are skipped only after a success, because a server may have bootstrapped
- *       alone for lack of addresses.
+ *   <li>While the agent is settled, a lookup is skipped unless the last one is five minutes old. The early lookups are
+ *       skipped only after a success, because a server may have bootstrapped alone for lack of addresses.
  * </ol>
  *
  * <p>A failed lookup keeps the previous addresses. This class is thread-safe.
@@ -53,11 +52,7 @@ public final class AutoJoinPoller implements AutoCloseable {
      * @param onLookup called after every lookup; must not block
      */
     public AutoJoinPoller(
-            AutoJoinEntry entry,
-            Duration interval,
-            BooleanSupplier isSettled,
-            Runnable onLookup,
-            Clock clock) {
+            AutoJoinEntry entry, Duration interval, BooleanSupplier isSettled, Runnable onLookup, Clock clock) {
         this.entry = entry;
         this.interval = interval.compareTo(MIN_INTERVAL) < 0 ? MIN_INTERVAL : interval;
         this.isSettled = isSettled;
@@ -110,16 +105,10 @@ public final class AutoJoinPoller implements AutoCloseable {
             lastSuccessNanos = clock.nanos();
             if (!found.equals(addresses)) {
                 addresses = found;
-                log.info(
-                        "discovered join addresses: entry=\"{}\" addresses={}",
-                        entry,
-                        String.join(",", found));
+                log.info("discovered join addresses: entry=\"{}\" addresses={}", entry, String.join(",", found));
             }
         } catch (IOException e) {
-            log.warn(
-                    "failed to look up join addresses: entry=\"{}\" error=\"{}\"",
-                    entry,
-                    e.getMessage());
+            log.warn("failed to look up join addresses: entry=\"{}\" error=\"{}\"", entry, e.getMessage());
         }
     }
 

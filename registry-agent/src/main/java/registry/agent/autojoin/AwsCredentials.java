@@ -26,24 +26,20 @@ record AwsCredentials(String keyId, String secretKey, Optional<String> sessionTo
     }
 
     HttpRequest.Builder signedPost(URI endpoint, String region, String form) {
-        AwsCredentialsIdentity identity =
-                sessionToken.isPresent()
-                        ? AwsSessionCredentialsIdentity.create(keyId, secretKey, sessionToken.get())
-                        : AwsCredentialsIdentity.create(keyId, secretKey);
-        SdkHttpRequest unsigned =
-                SdkHttpRequest.builder()
-                        .method(SdkHttpMethod.POST)
-                        .uri(endpoint)
-                        .putHeader(
-                                "Content-Type", "application/x-www-form-urlencoded; charset=utf-8")
-                        .build();
-        var input =
-                SignRequest.builder(identity)
-                        .request(unsigned)
-                        .payload(ContentStreamProvider.fromUtf8String(form))
-                        .putProperty(AwsV4HttpSigner.SERVICE_SIGNING_NAME, "ec2")
-                        .putProperty(AwsV4HttpSigner.REGION_NAME, region)
-                        .build();
+        AwsCredentialsIdentity identity = sessionToken.isPresent()
+                ? AwsSessionCredentialsIdentity.create(keyId, secretKey, sessionToken.get())
+                : AwsCredentialsIdentity.create(keyId, secretKey);
+        SdkHttpRequest unsigned = SdkHttpRequest.builder()
+                .method(SdkHttpMethod.POST)
+                .uri(endpoint)
+                .putHeader("Content-Type", "application/x-www-form-urlencoded; charset=utf-8")
+                .build();
+        var input = SignRequest.builder(identity)
+                .request(unsigned)
+                .payload(ContentStreamProvider.fromUtf8String(form))
+                .putProperty(AwsV4HttpSigner.SERVICE_SIGNING_NAME, "ec2")
+                .putProperty(AwsV4HttpSigner.REGION_NAME, region)
+                .build();
         SdkHttpRequest signed = AwsV4HttpSigner.create().sign(input).request();
         var request = HttpRequest.newBuilder(endpoint).POST(BodyPublishers.ofString(form));
         signed.forEachHeader((name, values) -> {

@@ -16,15 +16,13 @@ import java.util.Optional;
 import registry.common.net.PercentEncoding;
 
 /**
- * The running EC2 instances with a tag, from {@code DescribeInstances}. The credentials come from
- * the entry, the environment or the instance role, in that order. They are not cached, so each
- * lookup uses the role's current ones.
+ * The running EC2 instances with a tag, from {@code DescribeInstances}. The credentials come from the entry, the
+ * environment or the instance role, in that order. They are not cached, so each lookup uses the role's current ones.
  */
 final class AwsSource implements AddressSource {
-    private static final String QUERY =
-            "Action=DescribeInstances&Version=2016-11-15&MaxResults=1000"
-                    + "&Filter.1.Name=%s&Filter.1.Value.1=%s"
-                    + "&Filter.2.Name=instance-state-name&Filter.2.Value.1=running";
+    private static final String QUERY = "Action=DescribeInstances&Version=2016-11-15&MaxResults=1000"
+            + "&Filter.1.Name=%s&Filter.1.Value.1=%s"
+            + "&Filter.2.Name=instance-state-name&Filter.2.Value.1=running";
 
     private final Optional<String> configuredRegion;
     private final Optional<URI> configuredEndpoint;
@@ -42,29 +40,22 @@ final class AwsSource implements AddressSource {
             throw invalid("region", configuredRegion.get(), "a name such as eu-west-1");
         }
         String tagKey =
-                keys.take("tag_key")
-                        .orElseThrow(() ->
-                                new IllegalArgumentException("provider=aws requires tag_key"));
-        query =
-                QUERY.formatted(
-                        PercentEncoding.query("tag:" + tagKey),
-                        PercentEncoding.query(keys.take("tag_value").orElse("")));
+                keys.take("tag_key").orElseThrow(() -> new IllegalArgumentException("provider=aws requires tag_key"));
+        query = QUERY.formatted(
+                PercentEncoding.query("tag:" + tagKey),
+                PercentEncoding.query(keys.take("tag_value").orElse("")));
         String type = keys.take("addr_type").orElse("private_v4");
-        addressElement =
-                switch (type) {
-                    case "private_v4" -> "privateIpAddress";
-                    case "public_v4" -> "ipAddress";
-                    case "public_v6" ->
-                            "networkInterfaceSet/item/ipv6AddressesSet/item/ipv6Address";
-                    default ->
-                            throw invalid("addr_type", type, "private_v4, public_v4 or public_v6");
-                };
+        addressElement = switch (type) {
+            case "private_v4" -> "privateIpAddress";
+            case "public_v4" -> "ipAddress";
+            case "public_v6" -> "networkInterfaceSet/item/ipv6AddressesSet/item/ipv6Address";
+            default -> throw invalid("addr_type", type, "private_v4, public_v4 or public_v6");
+        };
         configuredEndpoint = keys.takeSecret("endpoint").map(AwsSource::parseEndpoint);
-        configuredCredentials =
-                AwsCredentials.of(
-                        keys.takeSecret("access_key_id"),
-                        keys.takeSecret("secret_access_key"),
-                        keys.takeSecret("session_token"));
+        configuredCredentials = AwsCredentials.of(
+                keys.takeSecret("access_key_id"),
+                keys.takeSecret("secret_access_key"),
+                keys.takeSecret("session_token"));
     }
 
     private static IllegalArgumentException invalid(String key, String value, String expected) {
@@ -86,22 +77,17 @@ final class AwsSource implements AddressSource {
     }
 
     @Override
-    public List<String> find(Map<String, String> environment)
-            throws IOException, InterruptedException {
-        String region =
-                configuredRegion.isPresent() ? configuredRegion.get() : instanceRegion(environment);
+    public List<String> find(Map<String, String> environment) throws IOException, InterruptedException {
+        String region = configuredRegion.isPresent() ? configuredRegion.get() : instanceRegion(environment);
         AwsCredentials credentials = credentials(environment);
         URI endpoint = configuredEndpoint.orElseGet(() -> defaultEndpoint(region));
         List<String> addresses = new ArrayList<>();
         try (var client = CloudClient.forApi(endpoint, environment, credentials.secrets())) {
             CloudClient.readAllPages(token -> {
-                String form =
-                        token.map(next -> query + "&NextToken=" + PercentEncoding.query(next))
-                                .orElse(query);
-                Ec2Page page =
-                        client.send(
-                                credentials.signedPost(endpoint, region, form),
-                                body -> Ec2Page.parse(body, addressElement));
+                String form = token.map(next -> query + "&NextToken=" + PercentEncoding.query(next))
+                        .orElse(query);
+                Ec2Page page = client.send(
+                        credentials.signedPost(endpoint, region, form), body -> Ec2Page.parse(body, addressElement));
                 addresses.addAll(page.addresses);
                 return page.nextToken;
             });
@@ -109,25 +95,20 @@ final class AwsSource implements AddressSource {
         return addresses;
     }
 
-    private static String instanceRegion(Map<String, String> environment)
-            throws IOException, InterruptedException {
+    private static String instanceRegion(Map<String, String> environment) throws IOException, InterruptedException {
         try (var client = CloudClient.forMetadata()) {
             var request = Imds.open(client, environment).get("dynamic/instance-identity/document");
             return client.send(request, json("region")).path("region").asText();
         } catch (IOException e) {
-            throw new IOException(
-                    "no region in the entry or the instance metadata: " + e.getMessage(), e);
+            throw new IOException("no region in the entry or the instance metadata: " + e.getMessage(), e);
         }
     }
 
-    private AwsCredentials credentials(Map<String, String> environment)
-            throws IOException, InterruptedException {
-        Optional<AwsCredentials> given =
-                configuredCredentials.or(() ->
-                        AwsCredentials.of(
-                                variable(environment, "AWS_ACCESS_KEY_ID"),
-                                variable(environment, "AWS_SECRET_ACCESS_KEY"),
-                                variable(environment, "AWS_SESSION_TOKEN")));
+    private AwsCredentials credentials(Map<String, String> environment) throws IOException, InterruptedException {
+        Optional<AwsCredentials> given = configuredCredentials.or(() -> AwsCredentials.of(
+                variable(environment, "AWS_ACCESS_KEY_ID"),
+                variable(environment, "AWS_SECRET_ACCESS_KEY"),
+                variable(environment, "AWS_SESSION_TOKEN")));
         if (given.isPresent()) {
             return given.get();
         }
@@ -135,19 +116,15 @@ final class AwsSource implements AddressSource {
             Imds imds = Imds.open(client, environment);
             String roles = "meta-data/iam/security-credentials/";
             String role = client.send(imds.get(roles), CloudClient::text);
-            JsonNode keys =
-                    client.send(
-                            imds.get(roles + PercentEncoding.path(role)),
-                            json("AccessKeyId", "SecretAccessKey", "Token"));
+            JsonNode keys = client.send(
+                    imds.get(roles + PercentEncoding.path(role)), json("AccessKeyId", "SecretAccessKey", "Token"));
             return new AwsCredentials(
                     keys.path("AccessKeyId").asText(),
                     keys.path("SecretAccessKey").asText(),
                     Optional.of(keys.path("Token").asText()));
         } catch (IOException e) {
             throw new IOException(
-                    "no credentials in the entry, the environment or the instance metadata: "
-                            + e.getMessage(),
-                    e);
+                    "no credentials in the entry, the environment or the instance metadata: " + e.getMessage(), e);
         }
     }
 
@@ -156,26 +133,22 @@ final class AwsSource implements AddressSource {
         /** The token's response never arrives in a container that is beyond the hop limit. */
         private static final Duration TOKEN_TIMEOUT = Duration.ofSeconds(10);
 
-        static Imds open(CloudClient client, Map<String, String> environment)
-                throws IOException, InterruptedException {
+        static Imds open(CloudClient client, Map<String, String> environment) throws IOException, InterruptedException {
             if (Boolean.parseBoolean(environment.get("AWS_EC2_METADATA_DISABLED"))) {
                 throw new IOException("AWS_EC2_METADATA_DISABLED is set");
             }
             String endpoint =
-                    variable(environment, "AWS_EC2_METADATA_SERVICE_ENDPOINT")
-                            .orElse("http://169.254.169.254");
+                    variable(environment, "AWS_EC2_METADATA_SERVICE_ENDPOINT").orElse("http://169.254.169.254");
             URI base = URI.create(endpoint).resolve("/latest/");
-            var request =
-                    HttpRequest.newBuilder(base.resolve("api/token"))
-                            .header("X-aws-ec2-metadata-token-ttl-seconds", "60")
-                            .timeout(TOKEN_TIMEOUT)
-                            .PUT(BodyPublishers.noBody());
+            var request = HttpRequest.newBuilder(base.resolve("api/token"))
+                    .header("X-aws-ec2-metadata-token-ttl-seconds", "60")
+                    .timeout(TOKEN_TIMEOUT)
+                    .PUT(BodyPublishers.noBody());
             return new Imds(base, client.send(request, CloudClient::text));
         }
 
         HttpRequest.Builder get(String path) {
-            return HttpRequest.newBuilder(base.resolve(path))
-                    .header("X-aws-ec2-metadata-token", token);
+            return HttpRequest.newBuilder(base.resolve(path)).header("X-aws-ec2-metadata-token", token);
         }
     }
 }

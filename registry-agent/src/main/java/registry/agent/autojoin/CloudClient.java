@@ -24,9 +24,7 @@ import registry.common.client.JdkHttpClients;
 import registry.common.net.ProxyEnvironment;
 import registry.common.tls.ClientTls;
 
-/**
- * An HTTP client for one lookup at a metadata service or a cloud API. This class is thread-safe.
- */
+/** An HTTP client for one lookup at a metadata service or a cloud API. This class is thread-safe. */
 final class CloudClient implements AutoCloseable {
     private static final int MAX_STREAMED_BYTES = 64 << 20;
 
@@ -52,16 +50,13 @@ final class CloudClient implements AutoCloseable {
 
     /** Returns a client that uses no proxy, which would reach its own host's metadata service. */
     static CloudClient forMetadata() throws IOException {
-        return new CloudClient(
-                JdkHttpClients.direct(ClientTls.DEFAULT.load().context()), List.of());
+        return new CloudClient(JdkHttpClients.direct(ClientTls.DEFAULT.load().context()), List.of());
     }
 
     /** Returns a client that uses the environment's proxy, and hides the secrets in its errors. */
-    static CloudClient forApi(URI api, Map<String, String> environment, List<String> secrets)
-            throws IOException {
+    static CloudClient forApi(URI api, Map<String, String> environment, List<String> secrets) throws IOException {
         SSLContext tls = ClientTls.DEFAULT.load().context();
-        return new CloudClient(
-                JdkHttpClients.forServer(api, tls, ProxyEnvironment.of(environment)), secrets);
+        return new CloudClient(JdkHttpClients.forServer(api, tls, ProxyEnvironment.of(environment)), secrets);
     }
 
     /** Returns an environment variable unless it is empty. */
@@ -81,15 +76,11 @@ final class CloudClient implements AutoCloseable {
     }
 
     /** Sends a request and parses the body. Any status other than 200 is a failure. */
-    <T> T send(HttpRequest.Builder builder, BodyParser<T> parser)
-            throws IOException, InterruptedException {
+    <T> T send(HttpRequest.Builder builder, BodyParser<T> parser) throws IOException, InterruptedException {
         HttpRequest request = builder.build();
         try {
             HttpResponse<InputStream> response =
-                    client.send(
-                            request,
-                            BodyHandlers.limiting(
-                                    BodyHandlers.ofInputStream(), MAX_STREAMED_BYTES));
+                    client.send(request, BodyHandlers.limiting(BodyHandlers.ofInputStream(), MAX_STREAMED_BYTES));
             try (InputStream body = response.body()) {
                 if (response.statusCode() != 200) {
                     String withoutTags = text(body).replaceAll("<[^<>]*>", " ");
@@ -98,20 +89,16 @@ final class CloudClient implements AutoCloseable {
                 return parser.parse(body);
             }
         } catch (IOException e) {
-            String reason =
-                    Objects.requireNonNullElse(
-                            e.getMessage(),
-                            e instanceof ConnectException
-                                    ? "failed to resolve the host or to connect"
-                                    : e.toString());
+            String reason = Objects.requireNonNullElse(
+                    e.getMessage(),
+                    e instanceof ConnectException ? "failed to resolve the host or to connect" : e.toString());
             URI uri = request.uri();
-            throw new IOException(
-                    "%s %s%s: %s"
-                            .formatted(
-                                    request.method(),
-                                    uri.getRawAuthority(),
-                                    uri.getRawPath(),
-                                    LookupErrors.redact(reason, secrets)));
+            throw new IOException("%s %s%s: %s"
+                    .formatted(
+                            request.method(),
+                            uri.getRawAuthority(),
+                            uri.getRawPath(),
+                            LookupErrors.redact(reason, secrets)));
         }
     }
 

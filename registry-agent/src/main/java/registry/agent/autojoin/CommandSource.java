@@ -9,8 +9,8 @@ import registry.common.os.OutputTail;
 import registry.common.os.Subprocesses;
 
 /**
- * The command of an {@code exec=} entry. As in go-netaddrs, the command line and the output are
- * split at whitespace, no shell is involved, and an address may be printed in double quotes.
+ * The command of an {@code exec=} entry. As in go-netaddrs, the command line and the output are split at whitespace, no
+ * shell is involved, and an address may be printed in double quotes.
  */
 final class CommandSource implements AddressSource {
     private static final int MAX_OUTPUT_BYTES = 256 << 10;
@@ -31,8 +31,7 @@ final class CommandSource implements AddressSource {
     }
 
     @Override
-    public List<String> find(Map<String, String> environment)
-            throws IOException, InterruptedException {
+    public List<String> find(Map<String, String> environment) throws IOException, InterruptedException {
         Process process = Subprocesses.start(command, Subprocesses.inNewGroup(command));
         var output = new OutputTail(MAX_OUTPUT_BYTES);
         var errors = new OutputTail(LookupErrors.MAX_REASON_LENGTH);
@@ -47,8 +46,7 @@ final class CommandSource implements AddressSource {
         }
         if (process.exitValue() != 0) {
             String reason = LookupErrors.redact(errors.text(), command.subList(1, command.size()));
-            throw new IOException(
-                    "exit status " + process.exitValue() + (reason.isEmpty() ? "" : ": " + reason));
+            throw new IOException("exit status " + process.exitValue() + (reason.isEmpty() ? "" : ": " + reason));
         }
         if (output.total() > MAX_OUTPUT_BYTES) {
             throw new IOException("output exceeds " + MAX_OUTPUT_BYTES + " bytes");

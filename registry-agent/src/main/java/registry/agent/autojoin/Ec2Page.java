@@ -11,9 +11,7 @@ import org.xml.sax.Attributes;
 import org.xml.sax.SAXException;
 import org.xml.sax.helpers.DefaultHandler;
 
-/**
- * One response of {@code DescribeInstances}. It can have megabytes, so it is parsed as a stream.
- */
+/** One response of {@code DescribeInstances}. It can have megabytes, so it is parsed as a stream. */
 final class Ec2Page extends DefaultHandler {
     private static final String ROOT = "/DescribeInstancesResponse";
     private static final String NEXT_TOKEN = ROOT + "/nextToken";
@@ -47,8 +45,7 @@ final class Ec2Page extends DefaultHandler {
     }
 
     @Override
-    public void startElement(String uri, String name, String qualifiedName, Attributes attributes)
-            throws SAXException {
+    public void startElement(String uri, String name, String qualifiedName, Attributes attributes) throws SAXException {
         path += "/" + name;
         if (!path.startsWith(ROOT)) {
             throw new SAXException("found " + path + ", expected " + ROOT);

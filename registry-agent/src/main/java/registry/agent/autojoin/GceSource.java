@@ -19,9 +19,9 @@ import java.util.function.Function;
 import registry.common.net.PercentEncoding;
 
 /**
- * The Compute Engine instances with a network tag or a label. Like Consul, it calls {@code
- * zones.list}, and then {@code instances.list} for each zone. Each lookup obtains the service
- * account's current token from the metadata server.
+ * The Compute Engine instances with a network tag or a label. Like Consul, it calls {@code zones.list}, and then
+ * {@code instances.list} for each zone. Each lookup obtains the service account's current token from the metadata
+ * server.
  */
 final class GceSource implements AddressSource {
     /** There are more than a hundred zones, which are too many to query in turn. */
@@ -48,22 +48,19 @@ final class GceSource implements AddressSource {
     }
 
     @Override
-    public List<String> find(Map<String, String> environment)
-            throws IOException, InterruptedException {
+    public List<String> find(Map<String, String> environment) throws IOException, InterruptedException {
         String token;
         String projectId;
         try (var client = CloudClient.forMetadata()) {
             var tokenRequest = metadata(environment, "instance/service-accounts/default/token");
-            token = client.send(tokenRequest, json("access_token")).path("access_token").asText();
+            token = client.send(tokenRequest, json("access_token"))
+                    .path("access_token")
+                    .asText();
             var projectRequest = metadata(environment, "project/project-id");
-            projectId =
-                    project.isPresent()
-                            ? project.get()
-                            : client.send(projectRequest, CloudClient::text);
+            projectId = project.isPresent() ? project.get() : client.send(projectRequest, CloudClient::text);
         }
-        String endpoint =
-                variable(environment, "CLOUDSDK_API_ENDPOINT_OVERRIDES_COMPUTE")
-                        .orElse("https://compute.googleapis.com/compute/v1/");
+        String endpoint = variable(environment, "CLOUDSDK_API_ENDPOINT_OVERRIDES_COMPUTE")
+                .orElse("https://compute.googleapis.com/compute/v1/");
         URI zones = URI.create(endpoint + "projects/" + PercentEncoding.path(projectId) + "/zones");
         try (var client = CloudClient.forApi(zones, environment, List.of(token))) {
             return findInZones(new Api(client, zones, token));
@@ -77,19 +74,16 @@ final class GceSource implements AddressSource {
     }
 
     private List<String> findInZones(Api api) throws IOException, InterruptedException {
-        List<String> zones =
-                api.list(
-                        "?fields=nextPageToken,items(name)"
-                                + parameter("filter", zonePattern.map("name eq "::concat)),
-                        zone -> string(zone.path("name")));
-        ExecutorService executor =
-                Executors.newFixedThreadPool(MAX_CONCURRENT_REQUESTS, Thread.ofVirtual().factory());
+        List<String> zones = api.list(
+                "?fields=nextPageToken,items(name)" + parameter("filter", zonePattern.map("name eq "::concat)),
+                zone -> string(zone.path("name")));
+        ExecutorService executor = Executors.newFixedThreadPool(
+                MAX_CONCURRENT_REQUESTS, Thread.ofVirtual().factory());
         try {
             List<Future<List<String>>> results = new ArrayList<>();
             for (String zone : zones) {
-                String target =
-                        "/%s/instances?fields=nextPageToken,items(tags,labels,networkInterfaces/networkIP)"
-                                .formatted(PercentEncoding.path(zone));
+                String target = "/%s/instances?fields=nextPageToken,items(tags,labels,networkInterfaces/networkIP)"
+                        .formatted(PercentEncoding.path(zone));
                 results.add(executor.submit(() -> api.list(target, this::addressIfSelected)));
             }
             List<String> addresses = new ArrayList<>();
@@ -105,12 +99,12 @@ final class GceSource implements AddressSource {
     }
 
     private Optional<String> addressIfSelected(JsonNode instance) {
-        boolean hasTag =
-                tag.isEmpty()
-                        || instance.at("/tags/items")
-                                .valueStream()
-                                .anyMatch(item -> string(item).equals(tag));
-        Optional<String> label = labelKey.flatMap(key -> string(instance.path("labels").path(key)));
+        boolean hasTag = tag.isEmpty()
+                || instance.at("/tags/items")
+                        .valueStream()
+                        .anyMatch(item -> string(item).equals(tag));
+        Optional<String> label =
+                labelKey.flatMap(key -> string(instance.path("labels").path(key)));
         return hasTag && label.equals(labelValue)
                 ? string(instance.at("/networkInterfaces/0/networkIP"))
                 : Optional.empty();
@@ -131,8 +125,7 @@ final class GceSource implements AddressSource {
             List<String> values = new ArrayList<>();
             CloudClient.readAllPages(pageToken -> {
                 URI uri = URI.create(zones + target + parameter("pageToken", pageToken));
-                var request =
-                        HttpRequest.newBuilder(uri).header("Authorization", "Bearer " + token);
+                var request = HttpRequest.newBuilder(uri).header("Authorization", "Bearer " + token);
                 JsonNode page = client.send(request, json());
                 page.path("items").forEach(item -> mapper.apply(item).ifPresent(values::add));
                 return string(page.path("nextPageToken"));

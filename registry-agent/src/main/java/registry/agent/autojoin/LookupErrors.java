@@ -18,18 +18,19 @@ final class LookupErrors {
     private LookupErrors() {}
 
     /**
-     * Returns another program's error text on one line, without the words of the secrets. Matching
-     * words also hides a secret that the program has split, escaped or truncated.
+     * Returns another program's error text on one line, without the words of the secrets. Matching words also hides a
+     * secret that the program has split, escaped or truncated.
      */
     static String redact(String reason, List<String> secrets) {
-        List<String> secretWords =
-                WORD.matcher(String.join(" ", secrets)).results().map(MatchResult::group).toList();
+        List<String> secretWords = WORD.matcher(String.join(" ", secrets))
+                .results()
+                .map(MatchResult::group)
+                .toList();
         String start = reason.substring(0, Math.min(reason.length(), MAX_REASON_LENGTH));
         return WORD.matcher(start.replaceAll("[\\s\\p{Cntrl}]+", " ").strip())
-                .replaceAll(word ->
-                        secretWords.stream().anyMatch(secret -> overlaps(secret, word.group()))
-                                ? HIDDEN
-                                : word.group());
+                .replaceAll(word -> secretWords.stream().anyMatch(secret -> overlaps(secret, word.group()))
+                        ? HIDDEN
+                        : word.group());
     }
 
     private static boolean overlaps(String secret, String word) {
@@ -38,9 +39,7 @@ final class LookupErrors {
                 : secret.contains(word) || word.contains(secret);
     }
 
-    /**
-     * Returns a task's failure. An unchecked exception loses its message, which may quote input.
-     */
+    /** Returns a task's failure. An unchecked exception loses its message, which may quote input. */
     static IOException unwrap(ExecutionException failure) {
         Throwable cause = Objects.requireNonNullElse(failure.getCause(), failure);
         return cause instanceof IOException expected

@@ -9,8 +9,8 @@ import java.util.regex.Pattern;
 import registry.common.hcl.HclParser;
 
 /**
- * The {@code key=value} pairs of a provider entry. Each key and value is a word or a Go string in
- * double quotes. An empty value is the same as a missing key.
+ * The {@code key=value} pairs of a provider entry. Each key and value is a word or a Go string in double quotes. An
+ * empty value is the same as a missing key.
  */
 final class ProviderKeys {
     private static final String TOKEN = "(\"(?:[^\"\\\\]|\\\\.)*+\"|[^ =\"][^ =]*+)";
@@ -43,8 +43,7 @@ final class ProviderKeys {
                     ? HclParser.parse("value = " + token).path("value").asText()
                     : token;
         } catch (HclParser.SyntaxException e) {
-            throw new IllegalArgumentException(
-                    "invalid quoted string at character " + (pair.start(group) + 1));
+            throw new IllegalArgumentException("invalid quoted string at character " + (pair.start(group) + 1));
         }
     }
 

@@ -1,6 +1,6 @@
 /**
- * Cloud auto-join: the {@code provider=} and {@code exec=} entries of {@code retry_join} and {@code
- * retry_join_wan}. Only the configuration may create such an entry, because it can run a command.
+ * Cloud auto-join: the {@code provider=} and {@code exec=} entries of {@code retry_join} and {@code retry_join_wan}.
+ * Only the configuration may create such an entry, because it can run a command.
  */
 @NullMarked
 package registry.agent.autojoin;

@@ -8,11 +8,10 @@ import registry.common.identity.MembershipView;
 import registry.server.raft.Consensus;
 
 /**
- * The rule that decides whether this server is the snapshot owner, meaning the server that saves
- * the scheduled snapshots. The candidates are this server and the live Raft voters that are
- * configured to save snapshots, and the candidate whose name sorts first is the owner. The owner
- * therefore does not change with the Raft leader. During a network partition, there may be more
- * than one owner.
+ * The rule that decides whether this server is the snapshot owner, meaning the server that saves the scheduled
+ * snapshots. The candidates are this server and the live Raft voters that are configured to save snapshots, and the
+ * candidate whose name sorts first is the owner. The owner therefore does not change with the Raft leader. During a
+ * network partition, there may be more than one owner.
  */
 public record SnapshotOwnerElection(MembershipView members, Consensus consensus, String self)
         implements BooleanSupplier {
@@ -27,11 +26,10 @@ public record SnapshotOwnerElection(MembershipView members, Consensus consensus,
     @Override
     public boolean getAsBoolean() {
         // Gossip also lists the servers of other clusters, and can be forged.
-        List<String> voters =
-                consensus.peers().stream()
-                        .filter(Consensus.Peer::voter)
-                        .map(Consensus.Peer::node)
-                        .toList();
+        List<String> voters = consensus.peers().stream()
+                .filter(Consensus.Peer::voter)
+                .map(Consensus.Peer::node)
+                .toList();
         return isOwner(
                 members.all().stream()
                         .filter(peer -> peer.name().equals(self) || voters.contains(peer.name()))

@@ -19,9 +19,9 @@ import registry.common.task.Clock;
 import registry.common.task.Loop;
 
 /**
- * A background task that saves a snapshot whenever the cluster's newest one is at least one
- * interval old. Only the process that is elected as the snapshot owner saves snapshots. A failed
- * snapshot is retried after a minute, or after the interval if that is shorter.
+ * A background task that saves a snapshot whenever the cluster's newest one is at least one interval old. Only the
+ * process that is elected as the snapshot owner saves snapshots. A failed snapshot is retried after a minute, or after
+ * the interval if that is shorter.
  */
 public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(SnapshotScheduler.class);
@@ -51,12 +51,12 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     /**
      * Creates a scheduler without starting it.
      *
-     * @param clusterId returns the ID of this server's cluster, or empty while it has none. No
-     *     snapshot is due until then.
-     * @param isOwner returns whether this process is currently responsible for saving the
-     *     snapshots. Normally, it returns true in only one process at a time.
-     * @param metadata sets a key of the gossip metadata, from which the health summary learns the
-     *     outcome. An empty value removes the key.
+     * @param clusterId returns the ID of this server's cluster, or empty while it has none. No snapshot is due until
+     *     then.
+     * @param isOwner returns whether this process is currently responsible for saving the snapshots. Normally, it
+     *     returns true in only one process at a time.
+     * @param metadata sets a key of the gossip metadata, from which the health summary learns the outcome. An empty
+     *     value removes the key.
      */
     public SnapshotScheduler(
             SnapshotStore store,
@@ -117,11 +117,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
             lastFailure = null;
             failures = 0;
             metadata.accept(MembershipView.SNAPSHOTS_FAILING, "");
-            log.info(
-                    "saved snapshot: id={} index={} bytes={}",
-                    saved.id(),
-                    saved.index(),
-                    saved.bytes());
+            log.info("saved snapshot: id={} index={} bytes={}", saved.id(), saved.index(), saved.bytes());
             return new Outcome.Saved();
         } catch (IOException e) {
             if (Thread.interrupted()) {
@@ -131,20 +127,16 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
             failures++;
             String reason = DurableFiles.explain(e);
             metadata.accept(MembershipView.SNAPSHOTS_FAILING, warning(e));
-            log.error(
-                    "failed to save snapshot: retry_in={} error=\"{}\"",
-                    GoDuration.format(retryDelay),
-                    reason);
+            log.error("failed to save snapshot: retry_in={} error=\"{}\"", GoDuration.format(retryDelay), reason);
             return new Outcome.Failed(reason);
         }
     }
 
     /** Omits the command's output, which may contain secrets. */
     private static String warning(IOException error) {
-        String cause =
-                error instanceof SnapshotStore.CommandException
-                        ? "snapshot_agent.command failed"
-                        : DurableFiles.reason(error);
+        String cause = error instanceof SnapshotStore.CommandException
+                ? "snapshot_agent.command failed"
+                : DurableFiles.reason(error);
         return "scheduled snapshots are failing (%.100s); see the agent's log".formatted(cause);
     }
 
@@ -177,16 +169,16 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     }
 
     /**
-     * Returns whether {@code time} has elapsed since {@code since}. Also returns true if the clock
-     * has been set back to before {@code since}.
+     * Returns whether {@code time} has elapsed since {@code since}. Also returns true if the clock has been set back to
+     * before {@code since}.
      */
     private static boolean hasPassed(Duration time, Instant since, Instant now) {
         return now.isBefore(since) || !now.isBefore(since.plus(time));
     }
 
     /**
-     * Reports the snapshot metrics if this process is responsible for saving snapshots. Other
-     * processes report nothing, because their last success time would be misleadingly old.
+     * Reports the snapshot metrics if this process is responsible for saving snapshots. Other processes report nothing,
+     * because their last success time would be misleadingly old.
      */
     @Override
     public void read(Sink sink) {

@@ -35,29 +35,23 @@ import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
 
 /**
- * A directory of snapshots. Each snapshot is written to a temporary file, verified, and then
- * renamed atomically to {@code consul-NANOSECONDS-CLUSTER_ID.snap}. Old snapshots are deleted only
- * after a new one is complete.
+ * A directory of snapshots. Each snapshot is written to a temporary file, verified, and then renamed atomically to
+ * {@code consul-NANOSECONDS-CLUSTER_ID.snap}. Old snapshots are deleted only after a new one is complete.
  *
- * <p>A cluster ignores the files of all other clusters, so that a server that has lost its data
- * cannot delete the backups of that data. This includes the cluster that it replaced in a recovery
- * with {@code peers.json}, whose snapshots may contain writes that the recovery lost.
+ * <p>A cluster ignores the files of all other clusters, so that a server that has lost its data cannot delete the
+ * backups of that data. This includes the cluster that it replaced in a recovery with {@code peers.json}, whose
+ * snapshots may contain writes that the recovery lost.
  *
- * @param directory the directory to use if the configuration does not specify a path. Without a
- *     configured path, each snapshot is deleted after the configured command has run.
+ * @param directory the directory to use if the configuration does not specify a path. Without a configured path, each
+ *     snapshot is deleted after the configured command has run.
  */
 public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
-    /**
-     * The pattern of snapshot file names. It matches only snapshot IDs that fit in a {@code long}.
-     */
+    /** The pattern of snapshot file names. It matches only snapshot IDs that fit in a {@code long}. */
     private static final Pattern NAME = Pattern.compile("consul-([0-8]?\\d{1,18})-(.+)\\.snap");
 
     private static final String PARTIAL_SUFFIX = ".partial";
 
-    /**
-     * The time without modification after which a partial file is assumed to belong to a process
-     * that has exited.
-     */
+    /** The time without modification after which a partial file is assumed to belong to a process that has exited. */
     private static final Duration ABANDONED_FILE_AGE = Duration.ofHours(1);
 
     private static final Duration MIN_COMMAND_TIMEOUT = Duration.ofMinutes(1);
@@ -72,8 +66,8 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     /**
      * A completed snapshot.
      *
-     * @param id the creation time in nanoseconds since the epoch. If necessary, the value is
-     *     increased so that it exceeds the ID of the cluster's earlier snapshots in the directory.
+     * @param id the creation time in nanoseconds since the epoch. If necessary, the value is increased so that it
+     *     exceeds the ID of the cluster's earlier snapshots in the directory.
      * @param index the Raft index of the state in the snapshot
      */
     public record Saved(long id, long index, long bytes) {}
@@ -93,22 +87,19 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
 
     /** Returns the time at which a cluster's newest snapshot was saved, if it has one. */
     public Optional<Instant> newest(String clusterId) throws IOException {
-        return listSnapshots(clusterId).stream()
-                .findFirst()
-                .map(each -> Instant.ofEpochSecond(0, each.id));
+        return listSnapshots(clusterId).stream().findFirst().map(each -> Instant.ofEpochSecond(0, each.id));
     }
 
-    /**
-     * Returns a cluster's newest snapshot, or that of any cluster if {@code clusterId} is empty.
-     */
+    /** Returns a cluster's newest snapshot, or that of any cluster if {@code clusterId} is empty. */
     public Optional<Path> newestFile(Optional<String> clusterId) throws IOException {
-        List<SnapshotFile> files =
-                clusterId.isEmpty() ? listSnapshots() : listSnapshots(clusterId.get());
+        List<SnapshotFile> files = clusterId.isEmpty() ? listSnapshots() : listSnapshots(clusterId.get());
         return files.stream().findFirst().map(SnapshotFile::file);
     }
 
     private List<SnapshotFile> listSnapshots(String clusterId) throws IOException {
-        return listSnapshots().stream().filter(each -> each.clusterId.equals(clusterId)).toList();
+        return listSnapshots().stream()
+                .filter(each -> each.clusterId.equals(clusterId))
+                .toList();
     }
 
     /** Lists the snapshots of all clusters, newest first. */
@@ -130,11 +121,10 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     }
 
     /**
-     * Saves a snapshot, runs the configured command, and deletes the snapshots of the same cluster
-     * that exceed the retention count. Blocks until all steps have finished.
+     * Saves a snapshot, runs the configured command, and deletes the snapshots of the same cluster that exceed the
+     * retention count. Blocks until all steps have finished.
      *
-     * @throws IOException if any step fails. No older snapshot is deleted unless saving and the
-     *     command have succeeded.
+     * @throws IOException if any step fails. No older snapshot is deleted unless saving and the command have succeeded.
      */
     public Saved save(Source source, Instant now) throws IOException, InterruptedException {
         Files.createDirectories(directory);
@@ -177,12 +167,9 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     }
 
     private void removeAbandoned(Instant now) throws IOException {
-        try (DirectoryStream<Path> files =
-                Files.newDirectoryStream(directory, "consul-*.snap" + PARTIAL_SUFFIX)) {
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "consul-*.snap" + PARTIAL_SUFFIX)) {
             for (Path file : files) {
-                if (Files.getLastModifiedTime(file)
-                        .toInstant()
-                        .isBefore(now.minus(ABANDONED_FILE_AGE))) {
+                if (Files.getLastModifiedTime(file).toInstant().isBefore(now.minus(ABANDONED_FILE_AGE))) {
                     Files.deleteIfExists(file);
                 }
             }
@@ -190,18 +177,14 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     }
 
     /**
-     * Writes and fsyncs the snapshot. The file is readable only by the user who owns it, because it
-     * contains secrets.
+     * Writes and fsyncs the snapshot. The file is readable only by the user who owns it, because it contains secrets.
      */
-    private static void write(Source source, Path partial)
-            throws IOException, InterruptedException {
-        try (FileChannel channel =
-                        FileChannel.open(
-                                partial,
-                                Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-                                PrivateFiles.OWNER_ONLY);
-                OutputStream out =
-                        new BufferedOutputStream(Channels.newOutputStream(channel), 1 << 16)) {
+    private static void write(Source source, Path partial) throws IOException, InterruptedException {
+        try (FileChannel channel = FileChannel.open(
+                        partial,
+                        Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
+                        PrivateFiles.OWNER_ONLY);
+                OutputStream out = new BufferedOutputStream(Channels.newOutputStream(channel), 1 << 16)) {
             source.writeTo(out);
             out.flush();
             channel.force(true);
@@ -226,19 +209,15 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         var output = new OutputTail(MAX_OUTPUT_BYTES);
         OptionalInt exit;
         try {
-            exit =
-                    Subprocesses.run(
-                            List.of(config.command()),
-                            Subprocesses.inNewGroup(args),
-                            timeout,
-                            output);
+            exit = Subprocesses.run(List.of(config.command()), Subprocesses.inNewGroup(args), timeout, output);
         } catch (IOException e) {
             throw new CommandException(String.valueOf(e.getMessage()));
         }
         String text = output.textWithTruncationNote();
         if (exit.isEmpty()) {
-            throw new CommandException(
-                    "Timed out (%s)\n\n%s".formatted(GoDuration.format(timeout), text).strip());
+            throw new CommandException("Timed out (%s)\n\n%s"
+                    .formatted(GoDuration.format(timeout), text)
+                    .strip());
         }
         if (exit.getAsInt() != 0) {
             throw new CommandException(text.strip());
@@ -246,7 +225,8 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     }
 
     private void prune(String clusterId) throws IOException {
-        for (SnapshotFile old : listSnapshots(clusterId).stream().skip(config.retain()).toList()) {
+        for (SnapshotFile old :
+                listSnapshots(clusterId).stream().skip(config.retain()).toList()) {
             Files.deleteIfExists(old.file);
         }
     }

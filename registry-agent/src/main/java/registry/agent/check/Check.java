@@ -6,8 +6,8 @@ import registry.agent.outbound.OutboundTls;
 import registry.rpc.ServerClient;
 
 /**
- * A health check of a specific type, such as HTTP or TCP. Most implementations are records whose
- * components are the fields of the check definition that are specific to that type.
+ * A health check of a specific type, such as HTTP or TCP. Most implementations are records whose components are the
+ * fields of the check definition that are specific to that type.
  */
 public interface Check {
     /**
@@ -23,11 +23,10 @@ public interface Check {
             ServerClient servers) {}
 
     /**
-     * Runs the check once and blocks until the result is known. A failure is returned as a result
-     * and is not thrown.
+     * Runs the check once and blocks until the result is known. A failure is returned as a result and is not thrown.
      *
-     * <p>This method normally blocks for no longer than the check's timeout. However, an alias
-     * check of another node uses a blocking query, which can wait for up to a minute.
+     * <p>This method normally blocks for no longer than the check's timeout. However, an alias check of another node
+     * uses a blocking query, which can wait for up to a minute.
      *
      * @throws InterruptedException if the thread is interrupted, which aborts the check
      */

@@ -21,22 +21,21 @@ public record CheckKind(
         Predicate<CheckDefinition> matches,
         @Nullable Class<? extends Check> check) {
     /** All check types in order of precedence. The first type that matches a definition applies. */
-    public static final List<CheckKind> ALL =
-            List.of(
-                    new CheckKind("grpc", GrpcCheck.class),
-                    new CheckKind("http", HttpCheck.class),
-                    new CheckKind("ttl", false, CheckDefinition::hasTtl, null),
-                    new CheckKind("tcp", TcpCheck.class),
-                    new CheckKind("udp", UdpCheck.class),
-                    new CheckKind("alias", false, CheckDefinition::isAlias, RemoteAliasCheck.class),
-                    new CheckKind("docker", true, CheckKind::isInContainer, DockerCheck.class),
-                    new CheckKind("script", true, CheckDefinition::isScript, ScriptCheck.class),
-                    new CheckKind("h2ping", H2PingCheck.class),
-                    new CheckKind("os_service", true, check -> check.has("OSService"), null));
+    public static final List<CheckKind> ALL = List.of(
+            new CheckKind("grpc", GrpcCheck.class),
+            new CheckKind("http", HttpCheck.class),
+            new CheckKind("ttl", false, CheckDefinition::hasTtl, null),
+            new CheckKind("tcp", TcpCheck.class),
+            new CheckKind("udp", UdpCheck.class),
+            new CheckKind("alias", false, CheckDefinition::isAlias, RemoteAliasCheck.class),
+            new CheckKind("docker", true, CheckKind::isInContainer, DockerCheck.class),
+            new CheckKind("script", true, CheckDefinition::isScript, ScriptCheck.class),
+            new CheckKind("h2ping", H2PingCheck.class),
+            new CheckKind("os_service", true, check -> check.has("OSService"), null));
 
     /**
-     * Creates a periodic check type whose name is also the name of the definition's target field.
-     * For example, a {@code tcp} check has its target in the {@code tcp} field.
+     * Creates a periodic check type whose name is also the name of the definition's target field. For example, a
+     * {@code tcp} check has its target in the {@code tcp} field.
      */
     CheckKind(String type, Class<? extends Check> check) {
         this(type, true, definition -> definition.has(type), check);
@@ -47,8 +46,8 @@ public record CheckKind(
     }
 
     /**
-     * Returns the first check type in {@code kinds} that matches the definition, or null if none
-     * does. A periodic type, such as HTTP, matches only if the definition has an interval.
+     * Returns the first check type in {@code kinds} that matches the definition, or null if none does. A periodic type,
+     * such as HTTP, matches only if the definition has an interval.
      */
     static @Nullable CheckKind of(CheckDefinition definition, List<CheckKind> kinds) {
         return kinds.stream()
@@ -59,8 +58,8 @@ public record CheckKind(
     }
 
     /**
-     * Returns the type of an external check, which is registered directly in the catalog and is not
-     * run by an agent. Returns an empty string if the definition matches no type.
+     * Returns the type of an external check, which is registered directly in the catalog and is not run by an agent.
+     * Returns an empty string if the definition matches no type.
      */
     public static String typeOf(HealthCheckDefinition definition) {
         return definition.equals(HealthCheckDefinition.NONE)
@@ -69,8 +68,8 @@ public record CheckKind(
     }
 
     /**
-     * Validates the type-specific fields of a definition without contacting its target. Returns the
-     * error, or an empty result if they are valid.
+     * Validates the type-specific fields of a definition without contacting its target. Returns the error, or an empty
+     * result if they are valid.
      */
     public static Optional<String> validate(CheckDefinition definition) {
         CheckKind kind = of(definition, ALL);
@@ -81,9 +80,8 @@ public record CheckKind(
 
     Check checkFor(CheckDefinition definition) {
         if (check == null) {
-            throw new IllegalArgumentException(
-                    "check \"%s\" has type \"%s\", which the check scheduler cannot run"
-                            .formatted(definition.id(), type));
+            throw new IllegalArgumentException("check \"%s\" has type \"%s\", which the check scheduler cannot run"
+                    .formatted(definition.id(), type));
         }
         return Json.mapper().convertValue(definition.kindMembers(), check);
     }

@@ -22,12 +22,10 @@ import registry.common.tls.ClientTls;
 import registry.common.util.ByteArrays;
 
 /**
- * A check that runs a command inside a container through the Docker API, which Podman also
- * provides. The exit status is interpreted as in {@link ScriptCheck}. The check is critical if the
- * container is not running.
+ * A check that runs a command inside a container through the Docker API, which Podman also provides. The exit status is
+ * interpreted as in {@link ScriptCheck}. The check is critical if the container is not running.
  *
- * @param shell ignored, because the check's {@code args} are executed without a shell, as in Consul
- *     1.9.8
+ * @param shell ignored, because the check's {@code args} are executed without a shell, as in Consul 1.9.8
  */
 public record DockerCheck(String dockerContainerId, String shell) implements Check {
     private static final String DEFAULT_ENGINE = "unix:///var/run/docker.sock";
@@ -40,8 +38,8 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
     }
 
     /**
-     * Runs the command on a platform thread, so that endless output cannot occupy a carrier thread.
-     * The timeout covers all requests together.
+     * Runs the command on a platform thread, so that endless output cannot occupy a carrier thread. The timeout covers
+     * all requests together.
      */
     CheckResult run(Context context, URI engine) throws InterruptedException {
         var output = new OutputTail(context.maxBytes());
@@ -58,32 +56,28 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
         }
     }
 
-    private CheckResult exec(Context context, URI engine, OutputTail output)
-            throws InterruptedException {
+    private CheckResult exec(Context context, URI engine, OutputTail output) throws InterruptedException {
         Map<String, String> json = Map.of("Content-Type", "application/json");
         try (var docker = RegistryClient.shortLived(engine, json, ClientTls.DEFAULT)) {
             String container = "/containers/" + PercentEncoding.path(dockerContainerId);
-            var execConfig =
-                    Map.of(
-                            "AttachStdout",
-                            true,
-                            "AttachStderr",
-                            true,
-                            "Cmd",
-                            context.definition().args());
+            var execConfig = Map.of(
+                    "AttachStdout",
+                    true,
+                    "AttachStderr",
+                    true,
+                    "Cmd",
+                    context.definition().args());
             byte[] body = Json.write(execConfig);
             Response created = docker.send("POST", container + "/exec", body, context.timeout());
             String exec = "/exec/" + parseResponse(created).path("Id").asText();
             byte[] start = Json.write(Map.of("Detach", false, "Tty", false));
-            docker.send(
-                    "POST", exec + "/start", start, context.timeout(), new FrameDecoder(output));
+            docker.send("POST", exec + "/start", start, context.timeout(), new FrameDecoder(output));
             JsonNode execInfo = parseResponse(docker.get(exec + "/json", context.timeout()));
             return ScriptCheck.result(execInfo.path("ExitCode").asInt(-1), output);
         } catch (SocketTimeoutException e) {
             return ScriptCheck.timedOut(context.timeout(), output);
         } catch (IOException e) {
-            return CheckResult.critical(
-                    "failed to run check through Docker at " + engine + ": " + e.getMessage());
+            return CheckResult.critical("failed to run check through Docker at " + engine + ": " + e.getMessage());
         }
     }
 
@@ -95,8 +89,8 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
     }
 
     /**
-     * A decoder for Docker's multiplexed output stream. Each frame consists of the stream type,
-     * three zero bytes, a four-byte length, and the payload.
+     * A decoder for Docker's multiplexed output stream. Each frame consists of the stream type, three zero bytes, a
+     * four-byte length, and the payload.
      */
     private static final class FrameDecoder extends OutputStream {
         private final OutputTail output;
@@ -117,14 +111,8 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
             int end = from + length;
             for (int position = from; position < end; ) {
                 boolean inHeader = remainingPayload == 0;
-                int next =
-                        (int)
-                                Math.min(
-                                        end,
-                                        position
-                                                + (inHeader
-                                                        ? FRAME_HEADER_BYTES - header.length
-                                                        : remainingPayload));
+                int next = (int)
+                        Math.min(end, position + (inHeader ? FRAME_HEADER_BYTES - header.length : remainingPayload));
                 byte[] chunk = Arrays.copyOfRange(bytes, position, next);
                 position = next;
                 if (!inHeader) {
@@ -134,7 +122,8 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
                 }
                 header = ByteArrays.of(header, chunk);
                 if (header.length == FRAME_HEADER_BYTES) {
-                    remainingPayload = Integer.toUnsignedLong(ByteBuffer.wrap(header).getInt(4));
+                    remainingPayload =
+                            Integer.toUnsignedLong(ByteBuffer.wrap(header).getInt(4));
                     header = ByteArrays.NONE;
                 }
             }

@@ -17,19 +17,16 @@ import registry.common.net.PercentEncoding;
 import registry.common.util.ByteArrays;
 
 /**
- * A check that calls {@code grpc.health.v1.Health/Check} on a new connection. It passes if the call
- * succeeds and the status is SERVING, and is critical otherwise. Sources:
- * grpc.io/docs/guides/health-checking and doc/PROTOCOL-HTTP2.md in the gRPC repository.
+ * A check that calls {@code grpc.health.v1.Health/Check} on a new connection. It passes if the call succeeds and the
+ * status is SERVING, and is critical otherwise. Sources: grpc.io/docs/guides/health-checking and doc/PROTOCOL-HTTP2.md
+ * in the gRPC repository.
  *
  * @param grpc {@code host:port} or {@code host:port/service}
  */
 record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
     private static final String CONTENT_TYPE = "application/grpc";
 
-    /**
-     * The size of the prefix before each message: a compression flag (1 byte) and the length (4
-     * bytes).
-     */
+    /** The size of the prefix before each message: a compression flag (1 byte) and the length (4 bytes). */
     private static final int MESSAGE_PREFIX_BYTES = 5;
 
     private static final int SERVICE_FIELD = 1;
@@ -41,12 +38,11 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
 
     /** The names of the gRPC status codes as Consul prints them, indexed by code. */
     private static final List<String> CODE_NAMES =
-            List.of(
-                    ("OK Canceled Unknown InvalidArgument DeadlineExceeded NotFound AlreadyExists"
-                                    + " PermissionDenied ResourceExhausted FailedPrecondition Aborted"
-                                    + " OutOfRange Unimplemented Internal Unavailable DataLoss"
-                                    + " Unauthenticated")
-                            .split(" "));
+            List.of(("OK Canceled Unknown InvalidArgument DeadlineExceeded NotFound AlreadyExists"
+                            + " PermissionDenied ResourceExhausted FailedPrecondition Aborted"
+                            + " OutOfRange Unimplemented Internal Unavailable DataLoss"
+                            + " Unauthenticated")
+                    .split(" "));
 
     @Override
     public CheckResult run(Context context) throws InterruptedException {
@@ -58,8 +54,7 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
                     ? CheckResult.passing("gRPC check " + grpc + ": success")
                     : CheckResult.critical("gRPC " + grpc + " serving status: " + name(status));
         } catch (IOException e) {
-            return CheckResult.critical(
-                    "gRPC check " + grpc + " failed: " + Http2Connection.reason(e));
+            return CheckResult.critical("gRPC check " + grpc + " failed: " + Http2Connection.reason(e));
         }
     }
 
@@ -82,16 +77,14 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
 
     private MetaData.Request requestHeaders() {
         // Pass the port as part of the host, so that :authority is the address as configured.
-        HttpURI uri =
-                HttpURI.build()
-                        .scheme(grpcUseTls ? "https" : "http")
-                        .host(address())
-                        .path("/grpc.health.v1.Health/Check");
-        HttpFields fields =
-                HttpFields.build()
-                        .add("content-type", CONTENT_TYPE)
-                        .add("te", "trailers")
-                        .add("user-agent", "Consul Health Check");
+        HttpURI uri = HttpURI.build()
+                .scheme(grpcUseTls ? "https" : "http")
+                .host(address())
+                .path("/grpc.health.v1.Health/Check");
+        HttpFields fields = HttpFields.build()
+                .add("content-type", CONTENT_TYPE)
+                .add("te", "trailers")
+                .add("user-agent", "Consul Health Check");
         return new MetaData.Request("POST", uri, HttpVersion.HTTP_2, fields);
     }
 
@@ -109,9 +102,8 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
     private static void requireSuccess(Http2Connection.Response response) throws IOException {
         String contentType = Objects.toString(response.headers().get("content-type"), "");
         if (!contentType.startsWith(CONTENT_TYPE)) {
-            throw new IOException(
-                    "not a gRPC response: HTTP status %d, content-type \"%s\""
-                            .formatted(response.status(), contentType));
+            throw new IOException("not a gRPC response: HTTP status %d, content-type \"%s\""
+                    .formatted(response.status(), contentType));
         }
         String code = response.trailers().get("grpc-status");
         if (code == null) {
@@ -119,12 +111,9 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
         }
         if (!code.equals("0")) {
             String encoded = Objects.toString(response.trailers().get("grpc-message"), "");
-            byte[] message =
-                    Objects.requireNonNullElse(
-                            PercentEncoding.decode(encoded), encoded.getBytes(UTF_8));
+            byte[] message = Objects.requireNonNullElse(PercentEncoding.decode(encoded), encoded.getBytes(UTF_8));
             throw new IOException(
-                    "rpc error: code = %s desc = %s"
-                            .formatted(codeName(code), new String(message, UTF_8)));
+                    "rpc error: code = %s desc = %s".formatted(codeName(code), new String(message, UTF_8)));
         }
     }
 
@@ -133,9 +122,7 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
         return number < CODE_NAMES.size() ? CODE_NAMES.get(number) : "Code(" + code + ")";
     }
 
-    /**
-     * Returns the status in a {@code HealthCheckResponse}, or 0 (UNKNOWN) if the field is absent.
-     */
+    /** Returns the status in a {@code HealthCheckResponse}, or 0 (UNKNOWN) if the field is absent. */
     private static int servingStatus(byte[] body) throws IOException {
         int length = body.length - MESSAGE_PREFIX_BYTES;
         if (length < 0 || body[0] != 0 || ByteBuffer.wrap(body).getInt(1) != length) {

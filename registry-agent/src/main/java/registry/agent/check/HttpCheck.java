@@ -12,17 +12,11 @@ import registry.common.client.Http1RequestEncoder;
 import registry.common.net.GoUrl;
 
 /**
- * A check that sends an HTTP request. A 2xx status is passing, 429 is a warning, and anything else
- * is critical. Unless {@code disableRedirects} is set, the check follows up to ten redirects, to
- * HTTP and HTTPS URLs only. The check reads up to about 1 MiB of the response body, and its output
- * includes the last bytes that were read.
+ * A check that sends an HTTP request. A 2xx status is passing, 429 is a warning, and anything else is critical. Unless
+ * {@code disableRedirects} is set, the check follows up to ten redirects, to HTTP and HTTPS URLs only. The check reads
+ * up to about 1 MiB of the response body, and its output includes the last bytes that were read.
  */
-record HttpCheck(
-        String http,
-        String method,
-        Map<String, List<String>> header,
-        String body,
-        boolean disableRedirects)
+record HttpCheck(String http, String method, Map<String, List<String>> header, String body, boolean disableRedirects)
         implements Check {
     private static final int MAX_REDIRECTS = 10;
 
@@ -60,14 +54,11 @@ record HttpCheck(
         try {
             OutboundRequest.Response response = sendFollowingRedirects(context);
             String output =
-                    "HTTP %s %s: %s Output: %s"
-                            .formatted(verb(), redactedUrl, response.status(), response.body());
+                    "HTTP %s %s: %s Output: %s".formatted(verb(), redactedUrl, response.status(), response.body());
             if (response.code() >= 200 && response.code() <= 299) {
                 return CheckResult.passing(output);
             }
-            return response.code() == 429
-                    ? CheckResult.warning(output)
-                    : CheckResult.critical(output);
+            return response.code() == 429 ? CheckResult.warning(output) : CheckResult.critical(output);
         } catch (IllegalArgumentException e) {
             return CheckResult.critical(String.valueOf(e.getMessage()));
         } catch (IOException e) {
@@ -78,8 +69,7 @@ record HttpCheck(
         }
     }
 
-    private OutboundRequest.Response sendFollowingRedirects(Context context)
-            throws IOException, InterruptedException {
+    private OutboundRequest.Response sendFollowingRedirects(Context context) throws IOException, InterruptedException {
         long deadline = System.nanoTime() + context.timeout().toNanos();
         GoUrl first = GoUrl.parse(http);
         GoUrl currentUrl = first;
@@ -89,14 +79,7 @@ record HttpCheck(
         Map<String, List<String>> fields = all;
         for (int followed = 0; ; followed++) {
             var exchange =
-                    new OutboundRequest(
-                            currentUrl,
-                            verb,
-                            fields,
-                            payload,
-                            context.tls(),
-                            deadline,
-                            context.maxBytes());
+                    new OutboundRequest(currentUrl, verb, fields, payload, context.tls(), deadline, context.maxBytes());
             OutboundRequest.Response response = exchange.run();
             if (disableRedirects || !response.isRedirect()) {
                 return response;
@@ -110,9 +93,8 @@ record HttpCheck(
                 payload = "";
             }
             // As in Go, a custom Host header applies until the first redirect to an absolute URL.
-            boolean keepsHost =
-                    fields.containsKey("Host")
-                            && GoUrl.parse(response.location()).scheme().isEmpty();
+            boolean keepsHost = fields.containsKey("Host")
+                    && GoUrl.parse(response.location()).scheme().isEmpty();
             fields = redirectHeaders(all, keepsHost, isSameOrSubdomain(nextUrl, first));
             currentUrl = nextUrl;
         }
@@ -142,10 +124,7 @@ record HttpCheck(
         try {
             return from.resolve(location);
         } catch (IllegalArgumentException e) {
-            throw new IOException(
-                    "failed to parse Location header \"%s\": %s"
-                            .formatted(location, e.getMessage()),
-                    e);
+            throw new IOException("failed to parse Location header \"%s\": %s".formatted(location, e.getMessage()), e);
         }
     }
 }

@@ -9,9 +9,9 @@ import registry.common.os.OutputTail;
 import registry.common.os.Subprocesses;
 
 /**
- * A check that runs a local command. Exit status 0 is passing, 1 is a warning, and anything else is
- * critical. The check's output is the last part of the command's combined stdout and stderr. If the
- * command fails without output, the check reports its exit status.
+ * A check that runs a local command. Exit status 0 is passing, 1 is a warning, and anything else is critical. The
+ * check's output is the last part of the command's combined stdout and stderr. If the command fails without output, the
+ * check reports its exit status.
  */
 public record ScriptCheck() implements Check {
     @Override
@@ -24,12 +24,10 @@ public record ScriptCheck() implements Check {
         return Duration.ofSeconds(30);
     }
 
-    static CheckResult run(List<String> args, Duration timeout, int maxBytes)
-            throws InterruptedException {
+    static CheckResult run(List<String> args, Duration timeout, int maxBytes) throws InterruptedException {
         var output = new OutputTail(maxBytes);
         try {
-            OptionalInt exit =
-                    Subprocesses.run(args, Subprocesses.inNewGroup(args), timeout, output);
+            OptionalInt exit = Subprocesses.run(args, Subprocesses.inNewGroup(args), timeout, output);
             return exit.isPresent() ? result(exit.getAsInt(), output) : timedOut(timeout, output);
         } catch (IOException e) {
             return CheckResult.critical(String.valueOf(e.getMessage()));
@@ -37,10 +35,7 @@ public record ScriptCheck() implements Check {
     }
 
     static CheckResult result(int exit, OutputTail output) {
-        String text =
-                exit != 0 && output.total() == 0
-                        ? "exit status " + exit
-                        : output.textWithTruncationNote();
+        String text = exit != 0 && output.total() == 0 ? "exit status " + exit : output.textWithTruncationNote();
         return switch (exit) {
             case 0 -> CheckResult.passing(text);
             case 1 -> CheckResult.warning(text);
@@ -50,9 +45,7 @@ public record ScriptCheck() implements Check {
 
     static CheckResult timedOut(Duration timeout, OutputTail output) {
         String text = output.textWithTruncationNote();
-        return CheckResult.critical(
-                "Timed out (%s) running check%s"
-                        .formatted(
-                                GoDuration.format(timeout), text.isEmpty() ? "" : "\n\n" + text));
+        return CheckResult.critical("Timed out (%s) running check%s"
+                .formatted(GoDuration.format(timeout), text.isEmpty() ? "" : "\n\n" + text));
     }
 }

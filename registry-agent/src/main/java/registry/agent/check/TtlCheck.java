@@ -5,9 +5,9 @@ import java.time.Duration;
 import registry.common.task.Clock;
 
 /**
- * A check that becomes critical if it is not updated within its TTL. An update only moves the
- * deadline and does not reschedule the timer. If the deadline has moved by the time the timer
- * fires, the timer is set again. This class is thread-safe.
+ * A check that becomes critical if it is not updated within its TTL. An update only moves the deadline and does not
+ * reschedule the timer. If the deadline has moved by the time the timer fires, the timer is set again. This class is
+ * thread-safe.
  */
 public final class TtlCheck implements CheckScheduler.Job {
     /** The prefix of the output of a check whose TTL has expired. */
@@ -32,8 +32,7 @@ public final class TtlCheck implements CheckScheduler.Job {
     /**
      * Creates a check whose TTL starts with the first call to {@link #reset}.
      *
-     * @param onExpired the callback for each expiry, which runs on the timer thread and must not
-     *     block
+     * @param onExpired the callback for each expiry, which runs on the timer thread and must not block
      */
     public TtlCheck(Duration ttl, Clock clock, Runnable onExpired) {
         this.ttl = ttl;
@@ -42,9 +41,7 @@ public final class TtlCheck implements CheckScheduler.Job {
         this.timer = () -> {};
     }
 
-    /**
-     * Returns the critical result for an expired TTL, including the last output if there was any.
-     */
+    /** Returns the critical result for an expired TTL, including the last output if there was any. */
     public static CheckResult expiredResult(String lastOutput) {
         return CheckResult.critical(
                 lastOutput.isEmpty()
@@ -52,10 +49,7 @@ public final class TtlCheck implements CheckScheduler.Job {
                         : EXPIRED_OUTPUT + " (last output before timeout follows): " + lastOutput);
     }
 
-    /**
-     * Returns whether an output is that of {@link #expiredResult}. A stored result has no other
-     * mark of an expiry.
-     */
+    /** Returns whether an output is that of {@link #expiredResult}. A stored result has no other mark of an expiry. */
     public static boolean reportsExpiry(String output) {
         return output.startsWith(EXPIRED_OUTPUT);
     }

@@ -10,8 +10,8 @@ import registry.agent.outbound.TcpDialer;
 import registry.common.net.HostPort;
 
 /**
- * A check that sends a datagram with one zero byte. It passes when a response arrives, or when the
- * timeout expires without one. It fails on a network error, such as an unreachable port.
+ * A check that sends a datagram with one zero byte. It passes when a response arrives, or when the timeout expires
+ * without one. It fails on a network error, such as an unreachable port.
  */
 record UdpCheck(String udp) implements Check {
     @Override
@@ -20,12 +20,9 @@ record UdpCheck(String udp) implements Check {
         long deadline = System.nanoTime() + context.timeout().toNanos();
         try (var socket = new DatagramSocket()) {
             HostPort to = HostPort.parse(udp, "udp", -1);
-            var target =
-                    new InetSocketAddress(
-                            TcpDialer.resolve("udp", to.host(), context.timeout())[0], to.port());
+            var target = new InetSocketAddress(TcpDialer.resolve("udp", to.host(), context.timeout())[0], to.port());
             socket.connect(target);
-            socket.setSoTimeout(
-                    Math.clamp((deadline - System.nanoTime()) / 1_000_000, 1, Integer.MAX_VALUE));
+            socket.setSoTimeout(Math.clamp((deadline - System.nanoTime()) / 1_000_000, 1, Integer.MAX_VALUE));
             // The payload is one byte long, because an empty datagram would not be sent on this
             // connected socket.
             socket.send(new DatagramPacket(new byte[1], 1));

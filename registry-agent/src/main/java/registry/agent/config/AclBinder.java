@@ -13,36 +13,27 @@ import registry.common.acl.DefaultPolicy;
 import registry.server.config.AclConfig;
 
 /**
- * Converts the {@code acl} section and the equivalent top-level keys of older Consul versions to
- * the ACL configuration.
+ * Converts the {@code acl} section and the equivalent top-level keys of older Consul versions to the ACL configuration.
  */
 record AclBinder(Settings settings, Settings acl, Consumer<String> warnings) {
-    private static final List<String> DOWN_POLICIES =
-            List.of("extend-cache", "async-cache", "allow", "deny");
+    private static final List<String> DOWN_POLICIES = List.of("extend-cache", "async-cache", "allow", "deny");
 
     Acl bind() {
-        boolean enabled =
-                acl.getBoolean("enabled") || !settings.getString("acl_datacenter").isEmpty();
+        boolean enabled = acl.getBoolean("enabled")
+                || !settings.getString("acl_datacenter").isEmpty();
         String defaultPolicy = text("default_policy", "acl_default_policy");
         DefaultPolicy policy = DefaultPolicy.of(defaultPolicy).orElse(null);
         if (policy == null) {
             throw new ConfigException(
-                    "invalid ACL default policy \"%s\", expected allow, deny or warn"
-                            .formatted(defaultPolicy));
+                    "invalid ACL default policy \"%s\", expected allow, deny or warn".formatted(defaultPolicy));
         }
         boolean keyListPolicy =
-                acl.getBoolean("enable_key_list_policy")
-                        || settings.getBoolean("acl_enable_key_list_policy");
+                acl.getBoolean("enable_key_list_policy") || settings.getBoolean("acl_enable_key_list_policy");
         Settings tokenSettings = acl.section("tokens");
-        String management =
-                tokenSettings.getString(
-                        "initial_management", settings.getString("acl_master_token"));
-        String keyRequiringAcls =
-                policy != DefaultPolicy.ALLOW
-                        ? "default_policy"
-                        : keyListPolicy
-                                ? "enable_key_list_policy"
-                                : management.isEmpty() ? "" : "tokens.initial_management";
+        String management = tokenSettings.getString("initial_management", settings.getString("acl_master_token"));
+        String keyRequiringAcls = policy != DefaultPolicy.ALLOW
+                ? "default_policy"
+                : keyListPolicy ? "enable_key_list_policy" : management.isEmpty() ? "" : "tokens.initial_management";
         if (!enabled && !acl.has("enabled") && !keyRequiringAcls.isEmpty()) {
             warnings.accept(
                     "acl.%s has no effect because ACLs are not enabled: set acl.enabled to true, or set it to false to run without ACLs"
@@ -58,14 +49,11 @@ record AclBinder(Settings settings, Settings acl, Consumer<String> warnings) {
         return new Acl(
                 new AclConfig(enabled, policy, management, false, keyListPolicy),
                 downPolicy,
-                new AgentTokens.Config(
-                        Map.copyOf(tokens), acl.getBoolean("enable_token_persistence")));
+                new AgentTokens.Config(Map.copyOf(tokens), acl.getBoolean("enable_token_persistence")));
     }
 
     private String text(String key, String legacyKey) {
-        return acl.has(key) || !settings.has(legacyKey)
-                ? acl.getString(key)
-                : settings.getString(legacyKey);
+        return acl.has(key) || !settings.has(legacyKey) ? acl.getString(key) : settings.getString(legacyKey);
     }
 
     private String legacyToken(AgentTokenType type) {

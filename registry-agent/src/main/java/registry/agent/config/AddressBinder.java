@@ -16,8 +16,8 @@ import registry.agent.config.AgentConfig.Addresses;
 import registry.common.net.IpAddresses;
 
 /**
- * Converts the settings for listen addresses and advertised addresses to configuration records,
- * following the rules of Consul 1.9.8. Despite its name, this class does not bind any socket.
+ * Converts the settings for listen addresses and advertised addresses to configuration records, following the rules of
+ * Consul 1.9.8. Despite its name, this class does not bind any socket.
  */
 record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<String> warnings) {
     private static final String UNIX = "unix://";
@@ -32,8 +32,7 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     private String bindAddr() {
-        String text =
-                IpAddresses.withoutBrackets(expanded("bind_addr", settings.getString("bind_addr")));
+        String text = IpAddresses.withoutBrackets(expanded("bind_addr", settings.getString("bind_addr")));
         throwIf(text.contains(" "), "bind_addr cannot contain multiple addresses: %s", text);
         throwIf(text.isEmpty(), "bind_addr cannot be empty");
         return ip("bind_addr", text);
@@ -45,9 +44,9 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     /**
-     * Returns {@code advertise_addr} if it is set, and otherwise the bind address. For the IPv4
-     * wildcard bind address, returns the host's private IPv4 address. For the IPv6 wildcard,
-     * returns its public IPv6 address. The host must have exactly one such address.
+     * Returns {@code advertise_addr} if it is set, and otherwise the bind address. For the IPv4 wildcard bind address,
+     * returns the host's private IPv4 address. For the IPv6 wildcard, returns its public IPv6 address. The host must
+     * have exactly one such address.
      */
     private String advertise(String bind) {
         String text = settings.getString("advertise_addr");
@@ -70,19 +69,16 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     /**
-     * Returns the addresses on which a client protocol listens. They come from the protocol's key
-     * in {@code addresses} if it is set, and otherwise from {@code client_addr}. The address of a
-     * Unix socket starts with {@code unix://}.
+     * Returns the addresses on which a client protocol listens. They come from the protocol's key in {@code addresses}
+     * if it is set, and otherwise from {@code client_addr}. The address of a Unix socket starts with {@code unix://}.
      */
     List<String> listeners(String protocol) {
         String override = settings.section("addresses").getString(protocol);
         String key = override.isEmpty() ? "client_addr" : "addresses." + protocol;
-        String text =
-                expanded(key, override.isEmpty() ? settings.getString("client_addr") : override)
-                        .strip();
+        String text = expanded(key, override.isEmpty() ? settings.getString("client_addr") : override)
+                .strip();
         if (text.isEmpty()) {
-            warnings.accept(
-                    "client_addr is empty: %s will not listen on any address".formatted(protocol));
+            warnings.accept("client_addr is empty: %s will not listen on any address".formatted(protocol));
             return List.of();
         }
         var listeners = new LinkedHashSet<String>();
@@ -135,10 +131,9 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
                 try {
                     entries.add(AutoJoinEntry.parse(texts.get(i).strip()));
                 } catch (IllegalArgumentException e) {
-                    onSkipped.accept(
-                            skipped
-                                    + e.getMessage()
-                                    + ". Correct the entry, or use exec= with a command that prints the addresses");
+                    onSkipped.accept(skipped
+                            + e.getMessage()
+                            + ". Correct the entry, or use exec= with a command that prints the addresses");
                 }
             }
         }
@@ -146,8 +141,8 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     /**
-     * Returns the configured tagged addresses plus {@code lan}, {@code wan} and their IPv4 or IPv6
-     * variants. The added entries replace configured entries with the same name.
+     * Returns the configured tagged addresses plus {@code lan}, {@code wan} and their IPv4 or IPv6 variants. The added
+     * entries replace configured entries with the same name.
      */
     private SortedMap<String, String> tagged(String advertise) {
         String advertiseWan = optionalAddress("advertise_addr_wan").orElse(advertise);
@@ -164,16 +159,15 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     private void putFamily(SortedMap<String, String> tagged, String tag, String key) {
-        optionalAddress(key)
-                .ifPresent(address -> {
-                    throwIf(
-                            !key.endsWith(family(address)),
-                            "%s: \"%s\" is an %s address",
-                            key,
-                            settings.getString(key),
-                            family(address));
-                    tagged.put(tag, address);
-                });
+        optionalAddress(key).ifPresent(address -> {
+            throwIf(
+                    !key.endsWith(family(address)),
+                    "%s: \"%s\" is an %s address",
+                    key,
+                    settings.getString(key),
+                    family(address));
+            tagged.put(tag, address);
+        });
     }
 
     private Optional<String> optionalAddress(String key) {
@@ -192,8 +186,8 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
     }
 
     /**
-     * Validates an IP address and returns its canonical form. The canonical form is required
-     * because other agents compare addresses as strings.
+     * Validates an IP address and returns its canonical form. The canonical form is required because other agents
+     * compare addresses as strings.
      */
     private static String ip(String key, String text) {
         String address = IpAddresses.withoutBrackets(text);

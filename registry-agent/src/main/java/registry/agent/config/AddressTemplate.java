@@ -21,51 +21,43 @@ import registry.common.net.IpAddresses;
 import registry.common.net.IpNetwork;
 
 /**
- * Evaluates go-sockaddr templates such as <code>{{ GetPrivateIP }}</code>. Each action in braces is
- * a pipeline that starts with the host's addresses and produces a string. See
- * pkg.go.dev/github.com/hashicorp/go-sockaddr/template.
+ * Evaluates go-sockaddr templates such as <code>{{ GetPrivateIP }}</code>. Each action in braces is a pipeline that
+ * starts with the host's addresses and produces a string. See pkg.go.dev/github.com/hashicorp/go-sockaddr/template.
  */
 record AddressTemplate(String key, HostDefaults host) {
     private static final Pattern ACTION = Pattern.compile("\\{\\{-?(.*?)-?}}", Pattern.DOTALL);
     private static final Pattern WORD =
             Pattern.compile("\\s*(\"((?:[^\"\\\\]|\\\\.)*)\"|`([^`]*)`|(\\|)|([^\\s|\"`]+))");
 
-    /**
-     * The special-purpose networks of RFC 6890. Templates treat addresses in these networks as
-     * private.
-     */
+    /** The special-purpose networks of RFC 6890. Templates treat addresses in these networks as private. */
     private static final List<IpNetwork> RFC_6890 =
-            networks(
-                    "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24"
-                            + " 192.0.2.0/24 192.88.99.0/24 192.168.0.0/16 198.18.0.0/15 198.51.100.0/24"
-                            + " 203.0.113.0/24 240.0.0.0/4 ::1/128 ::/128 64:ff9b::/96 100::/64 2001::/23"
-                            + " 2001:db8::/32 2002::/16 fc00::/7 fe80::/10");
+            networks("0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24"
+                    + " 192.0.2.0/24 192.88.99.0/24 192.168.0.0/16 198.18.0.0/15 198.51.100.0/24"
+                    + " 203.0.113.0/24 240.0.0.0/4 ::1/128 ::/128 64:ff9b::/96 100::/64 2001::/23"
+                    + " 2001:db8::/32 2002::/16 fc00::/7 fe80::/10");
 
     /** The reserved networks, keyed by the number of the RFC that defines them. */
-    private static final Map<String, List<IpNetwork>> RFCS =
-            Map.of(
-                    "1918", networks("10.0.0.0/8 172.16.0.0/12 192.168.0.0/16"),
-                    "4193", networks("fc00::/7"),
-                    "6598", networks("100.64.0.0/10"),
-                    "6890", RFC_6890);
+    private static final Map<String, List<IpNetwork>> RFCS = Map.of(
+            "1918", networks("10.0.0.0/8 172.16.0.0/12 192.168.0.0/16"),
+            "4193", networks("fc00::/7"),
+            "6598", networks("100.64.0.0/10"),
+            "6890", RFC_6890);
 
     /**
-     * Replaces each template action (an expression in double braces) in {@code text} with its
-     * result. {@code key} names the setting in error messages.
+     * Replaces each template action (an expression in double braces) in {@code text} with its result. {@code key} names
+     * the setting in error messages.
      *
      * @throws ConfigException if the template is invalid or matches no address
      */
     static String expand(String key, String text, HostDefaults host) {
-        return tryExpand(key, text, host)
-                .orElseThrow(() -> new ConfigException(noMatch(key, text)));
+        return tryExpand(key, text, host).orElseThrow(() -> new ConfigException(noMatch(key, text)));
     }
 
     /**
-     * Expands an optional address or a list entry. Returns empty if {@code text} is empty, and with
-     * a warning if the template matches no address.
+     * Expands an optional address or a list entry. Returns empty if {@code text} is empty, and with a warning if the
+     * template matches no address.
      */
-    static Optional<String> expandOptional(
-            String key, String text, HostDefaults host, Consumer<String> warnings) {
+    static Optional<String> expandOptional(String key, String text, HostDefaults host, Consumer<String> warnings) {
         Optional<String> expanded = tryExpand(key, text, host);
         if (expanded.isEmpty()) {
             warnings.accept(noMatch(key, text) + ", so it has no effect");
@@ -91,8 +83,8 @@ record AddressTemplate(String key, HostDefaults host) {
     }
 
     /**
-     * Returns the host's addresses that can be advertised. These are its public IPv6 addresses if
-     * {@code v6} is true, and its private IPv4 addresses otherwise.
+     * Returns the host's addresses that can be advertised. These are its public IPv6 addresses if {@code v6} is true,
+     * and its private IPv4 addresses otherwise.
      */
     static List<String> reachable(boolean v6, HostDefaults host) {
         return new AddressTemplate("", host)
@@ -109,18 +101,22 @@ record AddressTemplate(String key, HostDefaults host) {
             if (text != null) {
                 throw templateError(
                         String.join(" ", step),
-                        "the previous function returns a string, so it must be the last "
-                                + "function in the pipeline");
+                        "the previous function returns a string, so it must be the last " + "function in the pipeline");
             }
             if (addresses == null) {
                 addresses = source(step);
                 if (step.getFirst().endsWith("IP")) {
-                    text = addresses.stream().findFirst().map(AddressTemplate::text).orElse("");
+                    text = addresses.stream()
+                            .findFirst()
+                            .map(AddressTemplate::text)
+                            .orElse("");
                 } else if (step.getFirst().endsWith("IPs")) {
                     text = String.join(" ", attributes("address", addresses));
                 }
             } else if (step.getFirst().equals("attr")) {
-                text = attributes(argument(step, 1), addresses).stream().findFirst().orElse("");
+                text = attributes(argument(step, 1), addresses).stream()
+                        .findFirst()
+                        .orElse("");
             } else if (step.getFirst().equals("join")) {
                 text = String.join(argument(step, 2), attributes(argument(step, 1), addresses));
             } else {
@@ -129,8 +125,7 @@ record AddressTemplate(String key, HostDefaults host) {
         }
         if (text == null) {
             throw templateError(
-                    pipeline.strip(),
-                    "the pipeline must end with attr or join, for example | attr \"address\"");
+                    pipeline.strip(), "the pipeline must end with attr or join, for example | attr \"address\"");
         }
         return text;
     }
@@ -147,10 +142,7 @@ record AddressTemplate(String key, HostDefaults host) {
                 String quoted = word.group(2);
                 String raw = word.group(3);
                 steps.getLast()
-                        .add(
-                                quoted != null
-                                        ? quoted.replaceAll("\\\\(.)", "$1")
-                                        : raw != null ? raw : word.group(5));
+                        .add(quoted != null ? quoted.replaceAll("\\\\(.)", "$1") : raw != null ? raw : word.group(5));
             }
             position = word.end();
         }
@@ -165,23 +157,22 @@ record AddressTemplate(String key, HostDefaults host) {
         return switch (step.getFirst()) {
             case "GetAllInterfaces" -> host.addresses();
             case "GetDefaultInterfaces" ->
-                    host.addresses().stream().filter(HostAddress::hasDefaultRoute).toList();
+                host.addresses().stream().filter(HostAddress::hasDefaultRoute).toList();
             case "GetPrivateInterfaces", "GetPrivateIP", "GetPrivateIPs" -> forwardable(true);
             case "GetPublicInterfaces", "GetPublicIP", "GetPublicIPs" -> forwardable(false);
             case "GetInterfaceIP", "GetInterfaceIPs" -> ofInterface(argument(step, 1));
             case "range", "with" ->
-                    throw templateError(
-                            step.getFirst(),
-                            "not supported; to list several addresses, end the pipeline with "
-                                    + "join \"address\" \" \"");
+                throw templateError(
+                        step.getFirst(),
+                        "not supported; to list several addresses, end the pipeline with " + "join \"address\" \" \"");
             default -> throw unknown(step.getFirst());
         };
     }
 
     /**
-     * Returns the host's routable addresses: the private ones if {@code isPrivate} is true, and
-     * otherwise the public ones. The addresses of interfaces with a default route come first. Ties
-     * are broken in favor of IPv4, and then of larger networks.
+     * Returns the host's routable addresses: the private ones if {@code isPrivate} is true, and otherwise the public
+     * ones. The addresses of interfaces with a default route come first. Ties are broken in favor of IPv4, and then of
+     * larger networks.
      */
     private List<HostAddress> forwardable(boolean isPrivate) {
         return host.addresses().stream()
@@ -193,8 +184,7 @@ record AddressTemplate(String key, HostDefaults host) {
 
     private List<HostAddress> ofInterface(String name) {
         return host.addresses().stream()
-                .filter(candidate ->
-                        candidate.interfaceName().equals(name) && isForwardable(candidate))
+                .filter(candidate -> candidate.interfaceName().equals(name) && isForwardable(candidate))
                 .sorted(order("type,size"))
                 .toList();
     }
@@ -204,13 +194,13 @@ record AddressTemplate(String key, HostDefaults host) {
         Stream<HostAddress> all = addresses.stream();
         return switch (step.getFirst()) {
             case "include" -> all.filter(selector(argument, argument(step, 2))).toList();
-            case "exclude" -> all.filter(selector(argument, argument(step, 2)).negate()).toList();
+            case "exclude" ->
+                all.filter(selector(argument, argument(step, 2)).negate()).toList();
             case "sort" -> all.sorted(order(argument)).toList();
             case "unique" -> {
                 var seen = new HashSet<String>();
                 boolean byName = argument.equals("name");
-                yield all.filter(candidate ->
-                                seen.add(byName ? candidate.interfaceName() : text(candidate)))
+                yield all.filter(candidate -> seen.add(byName ? candidate.interfaceName() : text(candidate)))
                         .toList();
             }
             case "limit" -> all.limit(Math.max(0, number(argument))).toList();
@@ -244,12 +234,9 @@ record AddressTemplate(String key, HostDefaults host) {
             }
             case "size" -> candidate -> values.contains(String.valueOf(candidate.bits()));
             case "type" ->
-                    candidate ->
-                            values.contains("ip")
-                                    || values.contains(
-                                            IpAddresses.isV4(text(candidate)) ? "ipv4" : "ipv6");
-            case "flag", "flags" ->
-                    values.stream().map(this::flag).reduce(candidate -> true, Predicate::and);
+                candidate ->
+                        values.contains("ip") || values.contains(IpAddresses.isV4(text(candidate)) ? "ipv4" : "ipv6");
+            case "flag", "flags" -> values.stream().map(this::flag).reduce(candidate -> true, Predicate::and);
             default -> throw unknown(name);
         };
     }
@@ -265,8 +252,7 @@ record AddressTemplate(String key, HostDefaults host) {
         };
     }
 
-    private Predicate<HostAddress> matching(
-            String expression, Function<HostAddress, String> attribute) {
+    private Predicate<HostAddress> matching(String expression, Function<HostAddress, String> attribute) {
         try {
             Predicate<String> found = Pattern.compile(expression).asPredicate();
             return candidate -> found.test(attribute.apply(candidate));
@@ -284,34 +270,27 @@ record AddressTemplate(String key, HostDefaults host) {
     }
 
     /**
-     * Returns the comparator for a comma-separated list of sort keys. The {@code size} key puts
-     * larger networks first, and the {@code type} key puts IPv4 first. A leading {@code -} reverses
-     * a key.
+     * Returns the comparator for a comma-separated list of sort keys. The {@code size} key puts larger networks first,
+     * and the {@code type} key puts IPv4 first. A leading {@code -} reverses a key.
      */
     private Comparator<HostAddress> order(String keys) {
         Comparator<HostAddress> order = (_, _) -> 0;
         for (String key : keys.split(",", -1)) {
             boolean descending = key.startsWith("-");
-            Comparator<HostAddress> next =
-                    switch (key.replaceFirst("^[-+]", "").strip()) {
-                        case "address" ->
-                                (a, b) ->
-                                        Arrays.compareUnsigned(
-                                                a.address().getAddress(), b.address().getAddress());
-                        case "default" ->
-                                Comparator.comparing(candidate -> !candidate.hasDefaultRoute());
-                        case "name" -> Comparator.comparing(HostAddress::interfaceName);
-                        case "private" ->
-                                Comparator.comparing(candidate -> !isIn(RFC_6890, candidate));
-                        case "size" ->
-                                Comparator.comparingInt(candidate ->
-                                        candidate.bits()
-                                                - candidate.address().getAddress().length * 8);
-                        case "type" ->
-                                Comparator.comparingInt(
-                                        candidate -> candidate.address().getAddress().length);
-                        default -> throw unknown(key);
-                    };
+            Comparator<HostAddress> next = switch (key.replaceFirst("^[-+]", "").strip()) {
+                case "address" ->
+                    (a, b) -> Arrays.compareUnsigned(
+                            a.address().getAddress(), b.address().getAddress());
+                case "default" -> Comparator.comparing(candidate -> !candidate.hasDefaultRoute());
+                case "name" -> Comparator.comparing(HostAddress::interfaceName);
+                case "private" -> Comparator.comparing(candidate -> !isIn(RFC_6890, candidate));
+                case "size" ->
+                    Comparator.comparingInt(
+                            candidate -> candidate.bits() - candidate.address().getAddress().length * 8);
+                case "type" ->
+                    Comparator.comparingInt(candidate -> candidate.address().getAddress().length);
+                default -> throw unknown(key);
+            };
             order = order.thenComparing(descending ? Collections.reverseOrder(next) : next);
         }
         return order;
@@ -319,7 +298,8 @@ record AddressTemplate(String key, HostDefaults host) {
 
     private List<String> attributes(String name, List<HostAddress> addresses) {
         return switch (name) {
-            case "address", "host" -> addresses.stream().map(AddressTemplate::text).toList();
+            case "address", "host" ->
+                addresses.stream().map(AddressTemplate::text).toList();
             case "name" -> addresses.stream().map(HostAddress::interfaceName).toList();
             default -> throw unknown(name);
         };

@@ -32,10 +32,9 @@ import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 
 /**
- * The agent's configuration after defaults, files and flags have been merged and validated. The
- * configuration keys are defined in {@code settings.txt}. To add a setting, add a line to that
- * file, add a component to the appropriate record, and read the key in the binder that creates that
- * record, such as {@code ConfigBinder}.
+ * The agent's configuration after defaults, files and flags have been merged and validated. The configuration keys are
+ * defined in {@code settings.txt}. To add a setting, add a line to that file, add a component to the appropriate
+ * record, and read the key in the binder that creates that record, such as {@code ConfigBinder}.
  */
 public record AgentConfig(
         NodeConfig node,
@@ -65,35 +64,27 @@ public record AgentConfig(
 
     /** Returns whether {@code translate_wan_addrs} applies to the addresses of a datacenter. */
     public boolean translatesAddressesOf(String datacenter) {
-        return wan.translateAddrs()
-                && !datacenter.equals(node.datacenter())
-                && !datacenter.equals(AnyDatacenter.NAME);
+        return wan.translateAddrs() && !datacenter.equals(node.datacenter()) && !datacenter.equals(AnyDatacenter.NAME);
     }
 
     public ServerConfig serverConfig(Path dataDir, String nodeId, boolean trustsMembers) {
         AclConfig aclConfig = acl.server.withTrustedMembers(trustsMembers);
-        return ServerConfig.of(
-                dataDir,
-                builder -> {
-                    builder.datacenter = node.datacenter;
-                    builder.nodeName = node.name;
-                    builder.nodeId = nodeId;
-                    builder.address = addresses.advertise;
-                    builder.rpcPort = ports.server;
-                    builder.options = server;
-                    builder.reconnectTimeout = gossip.reconnectTimeout;
-                    builder.failureTimeouts = gossip.failureTimeouts;
-                    builder.acl =
-                            wan.primary.isEmpty() ? aclConfig : aclConfig.withInitialManagement("");
-                    builder.limits = http.limits.requests().bodies();
-                    builder.typeOf = CheckKind::typeOf;
-                });
+        return ServerConfig.of(dataDir, builder -> {
+            builder.datacenter = node.datacenter;
+            builder.nodeName = node.name;
+            builder.nodeId = nodeId;
+            builder.address = addresses.advertise;
+            builder.rpcPort = ports.server;
+            builder.options = server;
+            builder.reconnectTimeout = gossip.reconnectTimeout;
+            builder.failureTimeouts = gossip.failureTimeouts;
+            builder.acl = wan.primary.isEmpty() ? aclConfig : aclConfig.withInitialManagement("");
+            builder.limits = http.limits.requests().bodies();
+            builder.typeOf = CheckKind::typeOf;
+        });
     }
 
-    /**
-     * Returns the catalog entry that the agent registers for this node. Its create index and modify
-     * index are 0.
-     */
+    /** Returns the catalog entry that the agent registers for this node. Its create index and modify index are 0. */
     public Node catalogNode(String id) {
         SortedMap<String, String> meta = new TreeMap<>(node.meta);
         meta.put("consul-network-segment", "");
@@ -111,8 +102,8 @@ public record AgentConfig(
     }
 
     /**
-     * The identity and role of the node. {@code dataDir} is null only in dev mode, and {@code id}
-     * is empty unless it is configured.
+     * The identity and role of the node. {@code dataDir} is null only in dev mode, and {@code id} is empty unless it is
+     * configured.
      */
     public record NodeConfig(
             boolean devMode,
@@ -125,11 +116,10 @@ public record AgentConfig(
             @Nullable Locality locality) {}
 
     /**
-     * The addresses of this agent: its bind addresses, the address that it advertises to other
-     * agents, and its tagged addresses, keyed by name.
+     * The addresses of this agent: its bind addresses, the address that it advertises to other agents, and its tagged
+     * addresses, keyed by name.
      */
-    public record Addresses(
-            String bind, String serfLan, String advertise, SortedMap<String, String> tagged) {}
+    public record Addresses(String bind, String serfLan, String advertise, SortedMap<String, String> tagged) {}
 
     public record Gossip(
             List<String> startJoin,
@@ -151,17 +141,14 @@ public record AgentConfig(
     }
 
     public record ProcessConfig(
-            @Nullable Path pidFile,
-            boolean autoReloadConfig,
-            boolean leaveOnTerminate,
-            boolean skipLeaveOnInterrupt) {}
+            @Nullable Path pidFile, boolean autoReloadConfig, boolean leaveOnTerminate, boolean skipLeaveOnInterrupt) {}
 
     /** The log settings. {@code level} is TRACE, DEBUG, INFO, WARN or ERR. */
     public record Log(String level, boolean json, @Nullable LogFile file) {}
 
     /**
-     * The agent-wide health check settings. They define which checks are allowed, how check output
-     * is stored and synced, and which TLS files checks use.
+     * The agent-wide health check settings. They define which checks are allowed, how check output is stored and
+     * synced, and which TLS files checks use.
      */
     public record Checks(
             boolean enableScripts,
@@ -173,19 +160,17 @@ public record AgentConfig(
             TlsFiles tls) {}
 
     /**
-     * The settings for reads. {@code defaultTime} and {@code maxTime} are the default and maximum
-     * wait of a blocking query.
+     * The settings for reads. {@code defaultTime} and {@code maxTime} are the default and maximum wait of a blocking
+     * query.
      */
-    public record Queries(
-            boolean useCache, Duration defaultTime, Duration maxTime, Duration discoveryMaxStale) {}
+    public record Queries(boolean useCache, Duration defaultTime, Duration maxTime, Duration discoveryMaxStale) {}
 
     /** The settings of {@code log_file}. A path that ends with a slash names a directory. */
-    public record LogFile(
-            String path, long rotateBytes, Duration rotateDuration, int rotateMaxFiles) {}
+    public record LogFile(String path, long rotateBytes, Duration rotateDuration, int rotateMaxFiles) {}
 
     /**
-     * The ACL settings. The value of {@code downPolicy} is {@code extend-cache}, {@code
-     * async-cache}, {@code allow} or {@code deny}.
+     * The ACL settings. The value of {@code downPolicy} is {@code extend-cache}, {@code async-cache}, {@code allow} or
+     * {@code deny}.
      */
     public record Acl(AclConfig server, String downPolicy, AgentTokens.Config tokens) {}
 
@@ -200,14 +185,12 @@ public record AgentConfig(
     }
 
     /**
-     * The configured ports. A value of -1 disables the DNS, HTTP or HTTPS listener. The agent never
-     * listens on {@code serfWan}, and only a server listens on {@code server}.
+     * The configured ports. A value of -1 disables the DNS, HTTP or HTTPS listener. The agent never listens on
+     * {@code serfWan}, and only a server listens on {@code server}.
      */
     public record Ports(int dns, int http, int https, int serfLan, int serfWan, int server) {}
 
-    /**
-     * The settings of the HTTP API. The address of a Unix socket has the form {@code unix://PATH}.
-     */
+    /** The settings of the HTTP API. The address of a Unix socket has the form {@code unix://PATH}. */
     public record HttpConfig(
             List<String> addresses,
             UnixSockets unixSockets,
@@ -224,8 +207,7 @@ public record AgentConfig(
      * The settings of the web UI.
      *
      * @param dashboard the URL template for the dashboard of a service, or an empty string
-     * @param docsUrl the base URL of the documentation site, or an empty string for the default of
-     *     the build
+     * @param docsUrl the base URL of the documentation site, or an empty string for the default of the build
      */
     public record Ui(boolean enabled, boolean readOnly, String dashboard, String docsUrl) {}
 
@@ -242,30 +224,26 @@ public record AgentConfig(
             boolean nodeMetaTxt,
             Soa soa) {
         /** The servers that resolve names outside of the agent's domains. */
-        public record Recursion(
-                List<InetSocketAddress> servers, boolean randomOrder, Duration timeout) {}
+        public record Recursion(List<InetSocketAddress> servers, boolean randomOrder, Duration timeout) {}
 
         /** The values of {@code allow_stale}, {@code max_stale} and {@code use_cache}. */
         public record Staleness(boolean allowed, Duration max, boolean useCache) {}
 
         /**
-         * The TTLs of records. Each key in {@code services} is a service name, a prefix followed by
-         * {@code *}, or {@code *} alone.
+         * The TTLs of records. Each key in {@code services} is a service name, a prefix followed by {@code *}, or
+         * {@code *} alone.
          */
         public record Ttls(Duration node, SortedMap<String, Duration> services) {}
 
         /** The settings that determine the size of a response. */
         public record ResponseSize(
-                int udpAnswerLimit,
-                boolean enableTruncate,
-                int addressLimit,
-                boolean disableCompression) {}
+                int udpAnswerLimit, boolean enableTruncate, int addressLimit, boolean disableCompression) {}
     }
 
     /**
-     * The settings for federation with other datacenters. {@code primary} is the datacenter from
-     * which this server replicates ACLs. It is empty on a client agent and on a server that has no
-     * ACLs or is not in a secondary datacenter.
+     * The settings for federation with other datacenters. {@code primary} is the datacenter from which this server
+     * replicates ACLs. It is empty on a client agent and on a server that has no ACLs or is not in a secondary
+     * datacenter.
      */
     public record Wan(
             List<String> servers,
@@ -278,18 +256,17 @@ public record AgentConfig(
         }
 
         /**
-         * Returns a message about {@code retry_join_wan}, with a remedy, if this is a server of a
-         * secondary datacenter and that list is empty.
+         * Returns a message about {@code retry_join_wan}, with a remedy, if this is a server of a secondary datacenter
+         * and that list is empty.
          */
         public Optional<String> replicationProblem() {
             if (primary.isEmpty() || joinsOthers()) {
                 return Optional.empty();
             }
-            return Optional.of(
-                    ("no address is set, so this server replicates nothing from primary datacenter %1$s. "
-                                    + "List the servers of %1$s in retry_join_wan, or set primary_datacenter to "
-                                    + "this server's own datacenter")
-                            .formatted(primary));
+            return Optional.of(("no address is set, so this server replicates nothing from primary datacenter %1$s. "
+                            + "List the servers of %1$s in retry_join_wan, or set primary_datacenter to "
+                            + "this server's own datacenter")
+                    .formatted(primary));
         }
     }
 
@@ -299,16 +276,12 @@ public record AgentConfig(
     /**
      * The telemetry settings.
      *
-     * @param prometheusRetention how long a summary stays in the Prometheus output after its last
-     *     sample, or zero to disable the Prometheus format
+     * @param prometheusRetention how long a summary stays in the Prometheus output after its last sample, or zero to
+     *     disable the Prometheus format
      * @param host the host name to include in gauge names, or an empty string to omit it
      */
     public record Telemetry(
-            Duration prometheusRetention,
-            String host,
-            String prefix,
-            boolean oldNames,
-            MetricsTargets targets) {}
+            Duration prometheusRetention, String host, String prefix, boolean oldNames, MetricsTargets targets) {}
 
     /** The destinations of metrics. A null destination is disabled. */
     public record MetricsTargets(
@@ -324,8 +297,8 @@ public record AgentConfig(
     }
 
     /**
-     * The HTTPS settings. {@code addresses} is empty if HTTPS is disabled, and an empty {@code
-     * cipherSuites} selects the defaults.
+     * The HTTPS settings. {@code addresses} is empty if HTTPS is disabled, and an empty {@code cipherSuites} selects
+     * the defaults.
      */
     public record Https(
             List<String> addresses,
@@ -336,15 +309,12 @@ public record AgentConfig(
             Duration handshakeTimeout) {}
 
     /** The values of the {@code limits} section. Sizes are in bytes. */
-    public record Limits(
-            int httpMaxConnsPerClient, int kvMaxValueSize, int txnMaxReqLen, int jsonMaxBodySize) {
+    public record Limits(int httpMaxConnsPerClient, int kvMaxValueSize, int txnMaxReqLen, int jsonMaxBodySize) {
         public RequestLimits requests() {
             return new RequestLimits(new BodyLimits(kvMaxValueSize, txnMaxReqLen, jsonMaxBodySize));
         }
     }
 
     public record Definitions(
-            List<ServiceDefinition> services,
-            List<CheckDefinition> checks,
-            List<WatchDefinition> watches) {}
+            List<ServiceDefinition> services, List<CheckDefinition> checks, List<WatchDefinition> watches) {}
 }

@@ -29,8 +29,8 @@ public final class AgentFlags {
     }
 
     /**
-     * Returns one line per flag, in the form {@code -name=<value> description}. Boolean flags are
-     * shown without a value.
+     * Returns one line per flag, in the form {@code -name=<value> description}. Boolean flags are shown without a
+     * value.
      */
     public static String options() {
         var text = new StringBuilder();
@@ -51,20 +51,17 @@ public final class AgentFlags {
     private static String help(Setting setting) {
         return switch (setting.effect()) {
             case STARTUP, RELOAD ->
-                    setting.defaultValue().isEmpty() || setting.type() == Scalar.BOOL
-                            ? setting.description() + "\n"
-                            : setting.description()
-                                    + " Defaults to "
-                                    + setting.defaultValue()
-                                    + ".\n";
+                setting.defaultValue().isEmpty() || setting.type() == Scalar.BOOL
+                        ? setting.description() + "\n"
+                        : setting.description() + " Defaults to " + setting.defaultValue() + ".\n";
             case IGNORED, MISSING -> "Has no effect: " + setting.reason() + ".\n";
             case REJECTED -> "Rejected: " + setting.reason() + ".\n";
         };
     }
 
     /**
-     * Converts command-line flags to a JSON tree in the format of a configuration file. Flags that
-     * do not correspond to a configuration key are skipped.
+     * Converts command-line flags to a JSON tree in the format of a configuration file. Flags that do not correspond to
+     * a configuration key are skipped.
      */
     public static ObjectNode settings(Map<String, List<String>> given) {
         ObjectNode tree = JsonNodeFactory.instance.objectNode();

@@ -32,11 +32,10 @@ import registry.server.catalog.MetadataValidator;
 import registry.server.config.ServerConfig;
 
 /**
- * Converts the merged settings to an {@link AgentConfig}. Rejects invalid values and conflicting
- * combinations of keys.
+ * Converts the merged settings to an {@link AgentConfig}. Rejects invalid values and conflicting combinations of keys.
  *
- * @param joinProblems receives the problems that let the agent start, but may keep it from reaching
- *     its cluster or its primary datacenter
+ * @param joinProblems receives the problems that let the agent start, but may keep it from reaching its cluster or its
+ *     primary datacenter
  */
 record ConfigBinder(
         Settings settings,
@@ -45,8 +44,7 @@ record ConfigBinder(
         Consumer<String> warnings,
         Consumer<String> joinProblems) {
     private static final Pattern DATACENTER = Pattern.compile("[a-z0-9_-]+");
-    private static final Pattern UUID =
-            Pattern.compile("[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}");
+    private static final Pattern UUID = Pattern.compile("[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}");
     private static final List<String> LOG_LEVELS = List.of("TRACE", "DEBUG", "INFO", "WARN", "ERR");
 
     AgentConfig bind(Definitions definitions) {
@@ -56,12 +54,10 @@ record ConfigBinder(
         var addresses = new AddressBinder(settings, hostDefaults, warnings);
         AgentConfig.Addresses bound = addresses.bind();
         Ports ports = ports(server);
-        AgentConfig.Dns dns =
-                new DnsBinder(settings, settings.section("dns_config"), hostDefaults, warnings)
-                        .bind(addresses.listeners("dns"));
+        AgentConfig.Dns dns = new DnsBinder(settings, settings.section("dns_config"), hostDefaults, warnings)
+                .bind(addresses.listeners("dns"));
         var tls = new TlsBinder(settings, warnings);
-        AgentConfig.Https https =
-                tls.https(ports.https() < 0 ? List.of() : addresses.listeners("https"));
+        AgentConfig.Https https = tls.https(ports.https() < 0 ? List.of() : addresses.listeners("https"));
         AgentConfig.HttpConfig http = http(addresses.listeners("http"));
         if (https.verifyIncoming() && !https.addresses().isEmpty() && ports.http() > 0) {
             warnAboutPlainHttp(http.addresses());
@@ -92,10 +88,9 @@ record ConfigBinder(
     private void warnAboutPlainHttp(List<String> addresses) {
         for (String address : addresses) {
             if (IpAddresses.isIp(address) && !InetAddress.ofLiteral(address).isLoopbackAddress()) {
-                warnings.accept(
-                        ("HTTPS requires client certificates, but plain HTTP on %s accepts any "
-                                        + "client: set ports.http to -1, or addresses.http to 127.0.0.1")
-                                .formatted(address));
+                warnings.accept(("HTTPS requires client certificates, but plain HTTP on %s accepts any "
+                                + "client: set ports.http to -1, or addresses.http to 127.0.0.1")
+                        .formatted(address));
             }
         }
     }
@@ -123,18 +118,17 @@ record ConfigBinder(
                     1_000 * settings.section("performance").getInt("raft_multiplier");
             options.raftSnapshotBytes = settings.getLong("raft_snapshot_bytes");
             options.sessionTtlMin = settings.getDuration("session_ttl_min");
-            options.autopilot =
-                    new AutopilotConfig(
-                            autopilot.getBoolean("cleanup_dead_servers"),
-                            autopilot.getDuration("last_contact_threshold"),
-                            autopilot.getInt("max_trailing_logs"),
-                            autopilot.getInt("min_quorum"),
-                            autopilot.getDuration("server_stabilization_time"),
-                            autopilot.getString("redundancy_zone_tag"),
-                            autopilot.getBoolean("disable_upgrade_migration"),
-                            autopilot.getString("upgrade_version_tag"),
-                            /* createIndex= */ 0,
-                            /* modifyIndex= */ 0);
+            options.autopilot = new AutopilotConfig(
+                    autopilot.getBoolean("cleanup_dead_servers"),
+                    autopilot.getDuration("last_contact_threshold"),
+                    autopilot.getInt("max_trailing_logs"),
+                    autopilot.getInt("min_quorum"),
+                    autopilot.getDuration("server_stabilization_time"),
+                    autopilot.getString("redundancy_zone_tag"),
+                    autopilot.getBoolean("disable_upgrade_migration"),
+                    autopilot.getString("upgrade_version_tag"),
+                    /* createIndex= */ 0,
+                    /* modifyIndex= */ 0);
         });
     }
 
@@ -161,13 +155,9 @@ record ConfigBinder(
         long minNanos = FailureTimeouts.MIN_PAUSE.toNanos();
         long maxNanos = FailureTimeouts.MAX_PAUSE.toNanos();
         if (pauseNanos > maxNanos) {
-            warnings.accept(
-                    ("gossip_lan: the tolerated pause is limited to %s, although suspicion_mult = %d "
-                                    + "and probe_interval = \"%s\" request more; lower one of them")
-                            .formatted(
-                                    GoDuration.format(FailureTimeouts.MAX_PAUSE),
-                                    multiplier,
-                                    GoDuration.format(interval)));
+            warnings.accept(("gossip_lan: the tolerated pause is limited to %s, although suspicion_mult = %d "
+                            + "and probe_interval = \"%s\" request more; lower one of them")
+                    .formatted(GoDuration.format(FailureTimeouts.MAX_PAUSE), multiplier, GoDuration.format(interval)));
         }
         return new FailureTimeouts(Duration.ofNanos(Math.clamp(pauseNanos, minNanos, maxNanos)));
     }
@@ -199,39 +189,29 @@ record ConfigBinder(
                 settings.getDuration("discovery_max_stale"));
     }
 
-    private AgentConfig.Wan wan(
-            boolean server, String datacenter, AgentConfig.Acl acl, AddressBinder addresses) {
+    private AgentConfig.Wan wan(boolean server, String datacenter, AgentConfig.Acl acl, AddressBinder addresses) {
         var servers = new ArrayList<>(addresses.join("start_join_wan"));
         servers.addAll(addresses.join("retry_join_wan"));
-        var autoJoin =
-                new ArrayList<>(
-                        addresses.autoJoin(
-                                server ? joinProblems : warnings,
-                                "start_join_wan",
-                                "retry_join_wan"));
+        var autoJoin = new ArrayList<>(
+                addresses.autoJoin(server ? joinProblems : warnings, "start_join_wan", "retry_join_wan"));
         boolean hasEntries = !servers.isEmpty() || !autoJoin.isEmpty();
         if (!server && hasEntries) {
-            warnings.accept(
-                    "retry_join_wan and start_join_wan have no effect on a client agent: "
-                            + "only servers connect to other datacenters");
+            warnings.accept("retry_join_wan and start_join_wan have no effect on a client agent: "
+                    + "only servers connect to other datacenters");
             servers.clear();
             autoJoin.clear();
         }
-        var wan =
-                new AgentConfig.Wan(
-                        List.copyOf(servers),
-                        List.copyOf(autoJoin),
-                        settings.getDuration("retry_interval_wan"),
-                        settings.getBoolean("translate_wan_addrs"),
-                        server && acl.server().enabled() ? primary(datacenter) : "");
-        wan.replicationProblem()
-                .ifPresent(problem -> joinProblems.accept("retry_join_wan: " + problem));
+        var wan = new AgentConfig.Wan(
+                List.copyOf(servers),
+                List.copyOf(autoJoin),
+                settings.getDuration("retry_interval_wan"),
+                settings.getBoolean("translate_wan_addrs"),
+                server && acl.server().enabled() ? primary(datacenter) : "");
+        wan.replicationProblem().ifPresent(problem -> joinProblems.accept("retry_join_wan: " + problem));
         return wan;
     }
 
-    /**
-     * Returns the datacenter from which ACLs are replicated, or an empty string if there is none.
-     */
+    /** Returns the datacenter from which ACLs are replicated, or an empty string if there is none. */
     private String primary(String datacenter) {
         String primary = settings.getString("primary_datacenter");
         if (primary.isEmpty()) {
@@ -288,22 +268,16 @@ record ConfigBinder(
         boolean bootstrap = settings.getBoolean("bootstrap");
         int expect = settings.getInt("bootstrap_expect");
         throwIf(bootstrap && !server, "'bootstrap = true' requires 'server = true'");
-        throwIf(
-                expect < 0,
-                "bootstrap_expect cannot be %d. Must be greater than or equal to zero",
-                expect);
+        throwIf(expect < 0, "bootstrap_expect cannot be %d. Must be greater than or equal to zero", expect);
         throwIf(expect > 0 && !server, "'bootstrap_expect > 0' requires 'server = true'");
         // The next two checks accept a value of 1, because it is equivalent to 'bootstrap = true'.
         // Their messages say "> 0" only to match Consul's text.
         throwIf(expect > 1 && devMode, "'bootstrap_expect > 0' not allowed in dev mode");
-        throwIf(
-                expect > 1 && bootstrap,
-                "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
+        throwIf(expect > 1 && bootstrap, "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
         if (expect > 1 && expect % 2 == 0) {
-            warnings.accept(
-                    ("bootstrap_expect is set to %d: an even number of servers does not "
-                                    + "improve fault tolerance; use an odd number such as 3 or 5")
-                            .formatted(expect));
+            warnings.accept(("bootstrap_expect is set to %d: an even number of servers does not "
+                            + "improve fault tolerance; use an odd number such as 3 or 5")
+                    .formatted(expect));
         }
         return bootstrap || (devMode && server) ? 1 : expect;
     }
@@ -315,20 +289,18 @@ record ConfigBinder(
                 !mode.matches("[0-7]{0,4}"),
                 "unix_sockets.mode: \"%s\" is not an octal file mode such as \"0660\"",
                 mode);
-        return new AgentConfig.UnixSockets(
-                sockets.getString("user"), sockets.getString("group"), mode);
+        return new AgentConfig.UnixSockets(sockets.getString("user"), sockets.getString("group"), mode);
     }
 
     private Ports ports(boolean server) {
         Settings ports = settings.section("ports");
-        var bound =
-                new Ports(
-                        ports.getPort("dns"),
-                        ports.getPort("http"),
-                        ports.getPort("https"),
-                        ports.getPort("serf_lan"),
-                        ports.getPort("serf_wan"),
-                        ports.getPort("server"));
+        var bound = new Ports(
+                ports.getPort("dns"),
+                ports.getPort("http"),
+                ports.getPort("https"),
+                ports.getPort("serf_lan"),
+                ports.getPort("serf_wan"),
+                ports.getPort("server"));
         throwIf(
                 bound.serfLan() < 0 || (server && bound.server() < 0),
                 "ports.%s cannot be disabled, because other agents connect to this port",
@@ -377,38 +349,33 @@ record ConfigBinder(
                 "Invalid log level: %s. Valid log levels are: %s",
                 settings.getString("log_level"),
                 String.join(", ", LOG_LEVELS));
-        AgentConfig.LogFile file =
-                settings.path("log_file") == null
-                        ? null
-                        : new AgentConfig.LogFile(
-                                settings.getString("log_file"),
-                                settings.getLong("log_rotate_bytes"),
-                                settings.getDuration("log_rotate_duration"),
-                                settings.getInt("log_rotate_max_files"));
+        AgentConfig.LogFile file = settings.path("log_file") == null
+                ? null
+                : new AgentConfig.LogFile(
+                        settings.getString("log_file"),
+                        settings.getLong("log_rotate_bytes"),
+                        settings.getDuration("log_rotate_duration"),
+                        settings.getInt("log_rotate_max_files"));
         return new AgentConfig.Log(level, settings.getBoolean("log_json"), file);
     }
 
     private int checkOutputMaxSize() {
         int size = settings.getInt("check_output_max_size");
-        throwIf(
-                size < 1,
-                "check_output_max_size must be at least 1; set discard_check_output to store no output");
+        throwIf(size < 1, "check_output_max_size must be at least 1; set discard_check_output to store no output");
         return size;
     }
 
     private @Nullable SnapshotAgentConfig snapshotAgent(boolean server) {
         Settings agent = settings.section("snapshot_agent");
         Settings snapshot = agent.section("snapshot");
-        var config =
-                new SnapshotAgentConfig(
-                        snapshot.getDuration("interval"),
-                        snapshot.getInt("retain"),
-                        agent.section("local_storage").path("path"),
-                        agent.getString("command"));
+        var config = new SnapshotAgentConfig(
+                snapshot.getDuration("interval"),
+                snapshot.getInt("retain"),
+                agent.section("local_storage").path("path"),
+                agent.getString("command"));
         boolean saves = config.path() != null || !config.command().isEmpty();
         if (saves && !server) {
-            warnings.accept(
-                    "snapshot_agent has no effect on a client agent: only servers save snapshots");
+            warnings.accept("snapshot_agent has no effect on a client agent: only servers save snapshots");
         }
         return saves && server ? config : null;
     }
@@ -421,9 +388,7 @@ record ConfigBinder(
                 addresses,
                 unixSockets(),
                 http.getStrings("block_endpoints"),
-                networks(
-                        "http_config.allow_write_http_from",
-                        http.getStrings("allow_write_http_from")),
+                networks("http_config.allow_write_http_from", http.getStrings("allow_write_http_from")),
                 headers,
                 http.getInt("max_header_bytes"),
                 http.getStrings("allowed_hosts"),
@@ -472,19 +437,15 @@ record ConfigBinder(
     }
 
     /**
-     * Returns a metrics destination, or null if it is not set or not supported. If {@code key} is
-     * not set in the telemetry section, uses {@code legacyKey}, the top-level key of Consul 0.x.
+     * Returns a metrics destination, or null if it is not set or not supported. If {@code key} is not set in the
+     * telemetry section, uses {@code legacyKey}, the top-level key of Consul 0.x.
      */
     private @Nullable HostPort target(Settings telemetry, String key, String legacyKey) {
-        String text =
-                telemetry.getString(key).isEmpty()
-                        ? settings.getString(legacyKey)
-                        : telemetry.getString(key);
+        String text = telemetry.getString(key).isEmpty() ? settings.getString(legacyKey) : telemetry.getString(key);
         try {
             return text.isEmpty() ? null : HostPort.parse(text, "udp", -1);
         } catch (IOException e) {
-            warnings.accept(
-                    "telemetry.%s has no effect: \"%s\", expected HOST:PORT".formatted(key, text));
+            warnings.accept("telemetry.%s has no effect: \"%s\", expected HOST:PORT".formatted(key, text));
             return null;
         }
     }

@@ -27,21 +27,18 @@ import registry.agent.config.SourceValidator.KeyUsage;
 import registry.common.tls.TlsFiles;
 
 /**
- * Loads the agent's configuration with the precedence rules of Consul 1.9.8. Each source is read
- * and validated separately, the sources are merged as JSON trees, and the result is bound to an
- * {@link AgentConfig}. No state is kept between calls, so a reload simply loads the same sources
- * again.
+ * Loads the agent's configuration with the precedence rules of Consul 1.9.8. Each source is read and validated
+ * separately, the sources are merged as JSON trees, and the result is bound to an {@link AgentConfig}. No state is kept
+ * between calls, so a reload simply loads the same sources again.
  */
 public final class ConfigLoader {
-    private static final List<String> DEFINITIONS =
-            List.of("service", "services", "check", "checks", "watches");
+    private static final List<String> DEFINITIONS = List.of("service", "services", "check", "checks", "watches");
 
     /** The keys which show that the service mesh is in use, and not merely enabled. */
     private static final Set<String> MESH_KEYS =
             Set.of("service.connect", "service.kind", "service.proxy", "primary_gateways");
 
-    private static final String DEV_DEFAULTS =
-            """
+    private static final String DEV_DEFAULTS = """
             {"server": true, "bind_addr": "127.0.0.1", "log_level": "DEBUG", "enable_debug": true,
              "ui_config": {"enabled": true}}
             """;
@@ -101,8 +98,8 @@ public final class ConfigLoader {
     }
 
     /**
-     * Loads the configuration for a reload. In the result's {@code config}, the keys that require a
-     * restart keep their values from {@code running}.
+     * Loads the configuration for a reload. In the result's {@code config}, the keys that require a restart keep their
+     * values from {@code running}.
      *
      * @throws ConfigException for the first error
      */
@@ -110,33 +107,29 @@ public final class ConfigLoader {
         return reload(sources, running, HostDefaults.local());
     }
 
-    static LoadedConfig reload(
-            ConfigSources sources, LoadedConfig running, HostDefaults hostDefaults) {
+    static LoadedConfig reload(ConfigSources sources, LoadedConfig running, HostDefaults hostDefaults) {
         LoadedConfig next = load(sources, hostDefaults);
-        ConfigException.throwIf(
-                !next.healthWatchErrors().isEmpty(),
-                "%s",
-                String.join("\n", next.healthWatchErrors()));
+        ConfigException.throwIf(!next.healthWatchErrors().isEmpty(), "%s", String.join("\n", next.healthWatchErrors()));
         var effective = new Settings(running.withReloadableValuesOf(next), SettingsTable.CONFIG);
-        AgentConfig config =
-                new ConfigBinder(effective, sources.devMode(), hostDefaults, _ -> {}, _ -> {})
-                        .bind(next.config().definitions());
+        AgentConfig config = new ConfigBinder(effective, sources.devMode(), hostDefaults, _ -> {}, _ -> {})
+                .bind(next.config().definitions());
         return new LoadedConfig(config, next.warnings(), next.errors(), List.of(), next.settings());
     }
 
     /**
-     * Returns the services that the files define. The other settings are not used, but their keys
-     * and value types are validated, as are check and watch definitions.
+     * Returns the services that the files define. The other settings are not used, but their keys and value types are
+     * validated, as are check and watch definitions.
      */
     public static List<ServiceDefinition> servicesIn(List<String> paths) {
         var loader = new ConfigLoader(ConfigSources.files(paths, ""), HostDefaults.local());
         loader.readAll();
         for (Bound<ServiceDefinition> service : loader.services.values()) {
             if (service.problem().isPresent()) {
-                throw new ConfigException(
-                        "%s: %s: %s"
-                                .formatted(
-                                        service.source(), service.path(), service.problem().get()));
+                throw new ConfigException("%s: %s: %s"
+                        .formatted(
+                                service.source(),
+                                service.path(),
+                                service.problem().get()));
             }
         }
         return loader.services.values().stream().map(Bound::definition).toList();
@@ -155,9 +148,8 @@ public final class ConfigLoader {
     }
 
     /**
-     * Validates configuration files. If the files define services or checks and contain no agent
-     * settings, only the definitions are validated. Otherwise the files must form a complete
-     * configuration.
+     * Validates configuration files. If the files define services or checks and contain no agent settings, only the
+     * definitions are validated. Otherwise the files must form a complete configuration.
      */
     public static Validation validate(List<String> paths, String format) {
         var loader = new ConfigLoader(ConfigSources.files(paths, format), HostDefaults.local());
@@ -193,8 +185,8 @@ public final class ConfigLoader {
     }
 
     /**
-     * Loads the sources and reports which of their settings the agent would reject, warn about or
-     * support. Configuration errors are added to the report instead of being thrown.
+     * Loads the sources and reports which of their settings the agent would reject, warn about or support.
+     * Configuration errors are added to the report instead of being thrown.
      */
     public static Report report(ConfigSources sources) {
         var loader = new ConfigLoader(sources, HostDefaults.local());
@@ -247,34 +239,30 @@ public final class ConfigLoader {
 
     private LoadedConfig bind(ObjectNode settings) {
         Definitions definitions = runnableDefinitions();
-        var binder =
-                new ConfigBinder(
-                        new Settings(settings, SettingsTable.CONFIG),
-                        sources.devMode(),
-                        hostDefaults,
-                        warnings::add,
-                        isReporting ? errors::add : warnings::add);
+        var binder = new ConfigBinder(
+                new Settings(settings, SettingsTable.CONFIG),
+                sources.devMode(),
+                hostDefaults,
+                warnings::add,
+                isReporting ? errors::add : warnings::add);
         AgentConfig config = binder.bind(definitions);
         rejectForbiddenScripts(config);
         checkHttpsCertificate(config);
         return new LoadedConfig(
-                config,
-                List.copyOf(warnings),
-                List.copyOf(errors),
-                List.copyOf(healthWatchErrors),
-                settings);
+                config, List.copyOf(warnings), List.copyOf(errors), List.copyOf(healthWatchErrors), settings);
     }
 
     /**
-     * Returns the definitions that the agent can run, and warns about the others. A service is
-     * skipped together with all of its checks, so that it cannot pass without one of them.
+     * Returns the definitions that the agent can run, and warns about the others. A service is skipped together with
+     * all of its checks, so that it cannot pass without one of them.
      */
     private Definitions runnableDefinitions() {
         var skipped = new TreeSet<String>(String.CASE_INSENSITIVE_ORDER);
         for (Bound<ServiceDefinition> service : services.values()) {
             if (service.problem().isPresent()) {
                 skipped.add(service.definition().id());
-                warnSkipped(service, "service \"%s\"".formatted(service.definition().id()));
+                warnSkipped(
+                        service, "service \"%s\"".formatted(service.definition().id()));
             }
         }
         for (Bound<CheckDefinition> check : checks.values()) {
@@ -301,28 +289,26 @@ public final class ConfigLoader {
     }
 
     private void warnSkipped(Bound<?> cause, String what) {
-        warnings.add(
-                "%s: %s: %s is not registered: %s"
-                        .formatted(
-                                cause.source(), cause.path(), what, cause.problem().orElseThrow()));
+        warnings.add("%s: %s: %s is not registered: %s"
+                .formatted(cause.source(), cause.path(), what, cause.problem().orElseThrow()));
     }
 
     /**
-     * Reports an error if HTTPS is enabled without a certificate. If plain HTTP is also enabled,
-     * reports only a warning, because HashiCorp's Go test helper configures agents that way.
+     * Reports an error if HTTPS is enabled without a certificate. If plain HTTP is also enabled, reports only a
+     * warning, because HashiCorp's Go test helper configures agents that way.
      */
     private void checkHttpsCertificate(AgentConfig config) {
         if (config.https().addresses().isEmpty() || config.https().files().certificate() != null) {
             return;
         }
-        boolean hasPlainHttp = config.ports().http() > 0 && !config.http().addresses().isEmpty();
+        boolean hasPlainHttp =
+                config.ports().http() > 0 && !config.http().addresses().isEmpty();
         (hasPlainHttp ? warnings : errors)
-                .add(
-                        "HTTPS has no certificate and rejects all clients. Create a "
-                                + "certificate with \"registry tls cert create -client\" and "
-                                + "set cert_file and key_file (auto_encrypt does not issue "
-                                + "HTTPS certificates). To use plain HTTP instead, set "
-                                + "ports.https to -1 and use ports.http");
+                .add("HTTPS has no certificate and rejects all clients. Create a "
+                        + "certificate with \"registry tls cert create -client\" and "
+                        + "set cert_file and key_file (auto_encrypt does not issue "
+                        + "HTTPS certificates). To use plain HTTP instead, set "
+                        + "ports.https to -1 and use ports.http");
     }
 
     private void readAll() {
@@ -362,27 +348,16 @@ public final class ConfigLoader {
         errors.addAll(invalidWatches.values());
         healthWatchErrors.addAll(invalidWatches.values());
         var findings = new ArrayList<KeyUsage>();
-        ObjectNode tree =
-                SourceValidator.check(
-                        source.name(), source.tree(), SettingsTable.CONFIG, findings::add);
+        ObjectNode tree = SourceValidator.check(source.name(), source.tree(), SettingsTable.CONFIG, findings::add);
         var ineffective = new ArrayList<KeyUsage>();
         for (KeyUsage finding : findings) {
             classify(finding, ineffective);
         }
         ineffective.stream()
-                .collect(
-                        groupingBy(
-                                each -> each.setting().reason(),
-                                LinkedHashMap::new,
-                                mapping(KeyUsage::path, joining(", "))))
-                .forEach((reason, paths) ->
-                        warnings.add(
-                                "%s: %s %s no effect: %s"
-                                        .formatted(
-                                                source.name(),
-                                                paths,
-                                                paths.contains(",") ? "have" : "has",
-                                                reason)));
+                .collect(groupingBy(
+                        each -> each.setting().reason(), LinkedHashMap::new, mapping(KeyUsage::path, joining(", "))))
+                .forEach((reason, paths) -> warnings.add("%s: %s %s no effect: %s"
+                        .formatted(source.name(), paths, paths.contains(",") ? "have" : "has", reason)));
         var settings = new Settings(tree, SettingsTable.CONFIG);
 
         for (Bound<ServiceDefinition> service : binder.services(settings)) {
@@ -404,16 +379,12 @@ public final class ConfigLoader {
             if (setting.path().matches("(service|check)\\..*")) {
                 return; // DefinitionBinder skips the definition instead.
             }
-            reportError(
-                    new ConfigException(
-                            "failed to parse %s: %s: %s; remove this setting to start the agent"
-                                    .formatted(
-                                            finding.source(), finding.path(), setting.reason())));
+            reportError(new ConfigException("failed to parse %s: %s: %s; remove this setting to start the agent"
+                    .formatted(finding.source(), finding.path(), setting.reason())));
         } else if (isReporting && finding.isActive() && MESH_KEYS.contains(setting.path())) {
-            errors.add(
-                    ("%s: %s needs the service mesh, which registry does not have. Move "
-                                    + "this traffic off the mesh, and remove the setting")
-                            .formatted(finding.source(), finding.path()));
+            errors.add(("%s: %s needs the service mesh, which registry does not have. Move "
+                            + "this traffic off the mesh, and remove the setting")
+                    .formatted(finding.source(), finding.path()));
         } else if (!setting.isIgnored()) {
             supportedKeys.add(finding.source() + ": " + finding.path());
         } else if (finding.isActive()) {
@@ -429,9 +400,8 @@ public final class ConfigLoader {
     private <T> void add(Map<String, Bound<T>> definitions, String kind, String id, Bound<T> next) {
         @Nullable Bound<T> previous = definitions.put(id.toLowerCase(Locale.ROOT), next);
         if (previous != null && !previous.definition().equals(next.definition())) {
-            warnings.add(
-                    "%s \"%s\" is defined in both %s and %s; the latter definition is used"
-                            .formatted(kind, id, previous.source(), next.source()));
+            warnings.add("%s \"%s\" is defined in both %s and %s; the latter definition is used"
+                    .formatted(kind, id, previous.source(), next.source()));
         }
     }
 
@@ -441,13 +411,13 @@ public final class ConfigLoader {
         }
         Stream.concat(
                         services.values().stream().filter(each -> runsScripts(each.definition())),
-                        checks.values().stream().filter(each -> each.definition().isScript()))
+                        checks.values().stream()
+                                .filter(each -> each.definition().isScript()))
                 .findFirst()
                 .ifPresent(script -> {
-                    throw new ConfigException(
-                            script.source()
-                                    + ": Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or"
-                                    + " 'enable_local_script_checks' to true");
+                    throw new ConfigException(script.source()
+                            + ": Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or"
+                            + " 'enable_local_script_checks' to true");
                 });
     }
 

@@ -16,10 +16,9 @@ import registry.common.task.Loop;
 import registry.common.tls.TlsFiles;
 
 /**
- * The file watcher for {@code auto_reload_config}. It polls the configuration and TLS files once
- * per second. A change is reported after the files have been stable for one second. The watcher
- * does not use inotify, which misses changes on network file systems and behind symbolic links,
- * such as those of a Kubernetes ConfigMap.
+ * The file watcher for {@code auto_reload_config}. It polls the configuration and TLS files once per second. A change
+ * is reported after the files have been stable for one second. The watcher does not use inotify, which misses changes
+ * on network file systems and behind symbolic links, such as those of a Kubernetes ConfigMap.
  */
 public final class ConfigWatcher implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofSeconds(1);
@@ -32,11 +31,10 @@ public final class ConfigWatcher implements AutoCloseable {
     private Map<String, String> previous;
 
     /**
-     * Creates a watcher and records the current state of the files. Changes made between this call
-     * and {@link #start} are also reported.
+     * Creates a watcher and records the current state of the files. Changes made between this call and {@link #start}
+     * are also reported.
      */
-    public ConfigWatcher(
-            List<String> paths, List<TlsFiles> tlsFiles, Clock clock, Runnable onChange) {
+    public ConfigWatcher(List<String> paths, List<TlsFiles> tlsFiles, Clock clock, Runnable onChange) {
         this.paths = List.copyOf(paths);
         this.tlsFiles = List.copyOf(tlsFiles);
         this.onChange = onChange;
@@ -94,9 +92,7 @@ public final class ConfigWatcher implements AutoCloseable {
         try {
             var file = Files.readAttributes(path, BasicFileAttributes.class);
             if (!file.isDirectory()) {
-                state.put(
-                        path.toString(),
-                        file.lastModifiedTime() + " " + file.size() + " " + file.fileKey());
+                state.put(path.toString(), file.lastModifiedTime() + " " + file.size() + " " + file.fileKey());
             }
         } catch (IOException e) {
             state.put(path.toString(), e.toString());

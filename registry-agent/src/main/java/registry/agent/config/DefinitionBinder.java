@@ -46,51 +46,41 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
 
     List<Bound<ServiceDefinition>> services(Settings root) {
         var services = new ArrayList<Bound<ServiceDefinition>>();
-        root.oneOrMore("service", "services")
-                .forEach((path, settings) -> {
-                    var rules = new ArrayList<>(unsupportedKeys(settings));
-                    ArrayNode checks = JsonNodeFactory.instance.arrayNode();
-                    settings.oneOrMore("check", "checks")
-                            .forEach((key, check) -> {
-                                if (!check.tree().isEmpty()) {
-                                    rules.addAll(unsupportedKeys(check));
-                                    checks.add(normalizeCheck(path + "." + key, check));
-                                }
-                            });
-                    settings.tree().set("checks", checks);
-                    ServiceDefinition service = settings.as(ServiceDefinition.class);
-                    rules.addAll(DefinitionValidator.serviceRules(service).toList());
-                    services.add(bind(service, path, rules));
-                    rejectIfInvalid(
-                            path,
-                            DefinitionValidator.validateTaggedAddresses(service.taggedAddresses()));
-                });
+        root.oneOrMore("service", "services").forEach((path, settings) -> {
+            var rules = new ArrayList<>(unsupportedKeys(settings));
+            ArrayNode checks = JsonNodeFactory.instance.arrayNode();
+            settings.oneOrMore("check", "checks").forEach((key, check) -> {
+                if (!check.tree().isEmpty()) {
+                    rules.addAll(unsupportedKeys(check));
+                    checks.add(normalizeCheck(path + "." + key, check));
+                }
+            });
+            settings.tree().set("checks", checks);
+            ServiceDefinition service = settings.as(ServiceDefinition.class);
+            rules.addAll(DefinitionValidator.serviceRules(service).toList());
+            services.add(bind(service, path, rules));
+            rejectIfInvalid(path, DefinitionValidator.validateTaggedAddresses(service.taggedAddresses()));
+        });
         return services;
     }
 
     List<Bound<CheckDefinition>> checks(Settings root) {
         var checks = new ArrayList<Bound<CheckDefinition>>();
-        root.oneOrMore("check", "checks")
-                .forEach((path, settings) -> {
-                    var rules = new ArrayList<>(unsupportedKeys(settings));
-                    normalizeCheck(path, settings)
-                            .put("name", settings.getString("name", settings.getString("id")));
-                    CheckDefinition check = settings.as(CheckDefinition.class);
-                    rules.addAll(DefinitionValidator.standaloneCheckRules(check).toList());
-                    checks.add(bind(check, path, rules));
-                });
+        root.oneOrMore("check", "checks").forEach((path, settings) -> {
+            var rules = new ArrayList<>(unsupportedKeys(settings));
+            normalizeCheck(path, settings).put("name", settings.getString("name", settings.getString("id")));
+            CheckDefinition check = settings.as(CheckDefinition.class);
+            rules.addAll(DefinitionValidator.standaloneCheckRules(check).toList());
+            checks.add(bind(check, path, rules));
+        });
         return checks;
     }
 
     private static List<Rule> unsupportedKeys(Settings definition) {
         return SettingsTable.settings(definition.section()).stream()
-                .filter(setting ->
-                        setting.effect() == Effect.REJECTED && definition.has(setting.name()))
-                .map(setting ->
-                        skipRule(
-                                SourceValidator.isActive(
-                                        setting, definition.tree().path(setting.name())),
-                                setting.reason()))
+                .filter(setting -> setting.effect() == Effect.REJECTED && definition.has(setting.name()))
+                .map(setting -> skipRule(
+                        SourceValidator.isActive(setting, definition.tree().path(setting.name())), setting.reason()))
                 .toList();
     }
 
@@ -100,8 +90,8 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
     }
 
     /**
-     * Empties each invalid {@code health} watch in a source that has not been validated yet, so
-     * that the agent can start without it. Returns the errors by the watch's position.
+     * Empties each invalid {@code health} watch in a source that has not been validated yet, so that the agent can
+     * start without it. Returns the errors by the watch's position.
      */
     Map<Integer, String> clearInvalidHealthWatches(JsonNode raw) {
         var errors = new TreeMap<Integer, String>();
@@ -144,13 +134,10 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
             }
             JsonNode parameters = root.path("watches").path(index);
             String path = "watches[%d]".formatted(index);
-            var watch =
-                    new WatchDefinition(
-                            parameters.path("type").asText(""), (ObjectNode) parameters.deepCopy());
+            var watch = new WatchDefinition(parameters.path("type").asText(""), (ObjectNode) parameters.deepCopy());
             if (MESH_WATCHES.contains(watch.type())) {
-                warnings.accept(
-                        "%s: %s has no effect: watches of type %s require a service mesh"
-                                .formatted(source, path, watch.type()));
+                warnings.accept("%s: %s has no effect: watches of type %s require a service mesh"
+                        .formatted(source, path, watch.type()));
                 continue;
             }
             Optional<String> problem = bind(watch, path, watch.rules().toList()).problem();
@@ -165,15 +152,14 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
     }
 
     /**
-     * Returns the check with a valid initial status and with its command in {@code args}. Converts
-     * the {@code script} field of Consul 0.3 to a shell command.
+     * Returns the check with a valid initial status and with its command in {@code args}. Converts the {@code script}
+     * field of Consul 0.3 to a shell command.
      */
     private ObjectNode normalizeCheck(String path, Settings check) {
         String status = check.getString("status");
         if (!DefinitionValidator.isInitialStatus(status)) {
-            warnings.accept(
-                    "%s: %s.status: \"%s\" is not passing, warning or critical, so the check starts as critical"
-                            .formatted(source, path, status));
+            warnings.accept("%s: %s.status: \"%s\" is not passing, warning or critical, so the check starts as critical"
+                    .formatted(source, path, status));
             check.tree().put("status", HealthCheck.CRITICAL);
         }
         String script = check.getString("script");
@@ -184,23 +170,19 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
             check.tree().putArray("args").add("/bin/sh").add("-c").add(script);
         }
         if (!check.getStrings("args").isEmpty() && isWorldWritable()) {
-            warnings.accept(
-                    ("%s: the file is world-writable, so any local user can run commands as "
-                                    + "the agent; to fix this: chmod o-w %s")
-                            .formatted(source, source));
+            warnings.accept(("%s: the file is world-writable, so any local user can run commands as "
+                            + "the agent; to fix this: chmod o-w %s")
+                    .formatted(source, source));
         }
         return check.tree().without("script");
     }
 
     private boolean isWorldWritable() {
         try {
-            return file != null
-                    && Files.getPosixFilePermissions(file)
-                            .contains(PosixFilePermission.OTHERS_WRITE);
+            return file != null && Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_WRITE);
         } catch (IOException e) {
             throw new ConfigException(
-                    "%s: failed to read the file's permissions: %s"
-                            .formatted(source, DurableFiles.explain(e)));
+                    "%s: failed to read the file's permissions: %s".formatted(source, DurableFiles.explain(e)));
         }
     }
 

@@ -22,13 +22,9 @@ import registry.agent.config.AgentConfig.Soa;
 import registry.api.duration.GoDuration;
 import registry.common.net.HostPort;
 
-/**
- * Converts the {@code dns_config} section, the domains and the recursors to the DNS configuration.
- */
-record DnsBinder(
-        Settings settings, Settings dns, HostDefaults hostDefaults, Consumer<String> warnings) {
-    private static final Pattern DOMAIN =
-            Pattern.compile("[a-z0-9_-]{1,63}(\\.[a-z0-9_-]{1,63}){0,7}");
+/** Converts the {@code dns_config} section, the domains and the recursors to the DNS configuration. */
+record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults, Consumer<String> warnings) {
+    private static final Pattern DOMAIN = Pattern.compile("[a-z0-9_-]{1,63}(\\.[a-z0-9_-]{1,63}){0,7}");
     private static final int DNS_PORT = 53;
 
     Dns bind(List<String> addresses) {
@@ -39,12 +35,9 @@ record DnsBinder(
                 addresses,
                 domain,
                 domain("alt_domain"),
-                new Dns.Recursion(
-                        recursors(), randomRecursors(), dns.getDuration("recursor_timeout")),
+                new Dns.Recursion(recursors(), randomRecursors(), dns.getDuration("recursor_timeout")),
                 new Dns.Staleness(
-                        dns.getBoolean("allow_stale"),
-                        dns.getDuration("max_stale"),
-                        dns.getBoolean("use_cache")),
+                        dns.getBoolean("allow_stale"), dns.getDuration("max_stale"), dns.getBoolean("use_cache")),
                 new Dns.Ttls(ttl("dns_config.node_ttl", dns.getDuration("node_ttl")), serviceTtl()),
                 dns.getBoolean("only_passing"),
                 new Dns.ResponseSize(
@@ -53,11 +46,7 @@ record DnsBinder(
                         dns.getInt("a_record_limit"),
                         dns.getBoolean("disable_compression")),
                 dns.getBoolean("enable_additional_node_meta_txt"),
-                new Soa(
-                        soa.getInt("refresh"),
-                        soa.getInt("retry"),
-                        soa.getInt("expire"),
-                        soa.getInt("min_ttl")));
+                new Soa(soa.getInt("refresh"), soa.getInt("retry"), soa.getInt("expire"), soa.getInt("min_ttl")));
     }
 
     private boolean randomRecursors() {
@@ -88,9 +77,8 @@ record DnsBinder(
         }
         var all = new LinkedHashSet<InetSocketAddress>();
         for (String text : texts) {
-            String expanded =
-                    AddressTemplate.expandOptional("recursors", text, hostDefaults, warnings)
-                            .orElse("");
+            String expanded = AddressTemplate.expandOptional("recursors", text, hostDefaults, warnings)
+                    .orElse("");
             for (String address : expanded.strip().split("\\s+", -1)) {
                 if (!address.isEmpty()) {
                     recursor(address).ifPresent(all::add);
@@ -105,19 +93,15 @@ record DnsBinder(
         try {
             HostPort hostPort = HostPort.parse(text, DNS_PORT);
             if (hostPort.port() > 0) {
-                return Optional.of(
-                        new InetSocketAddress(
-                                InetAddress.getByName(hostPort.host()), hostPort.port()));
+                return Optional.of(new InetSocketAddress(InetAddress.getByName(hostPort.host()), hostPort.port()));
             }
         } catch (UnknownHostException e) {
-            warnings.accept(
-                    "recursors: \"%s\" has no effect: the name cannot be resolved".formatted(text));
+            warnings.accept("recursors: \"%s\" has no effect: the name cannot be resolved".formatted(text));
             return Optional.empty();
         } catch (IOException e) {
             // Fall through to the error for an invalid address.
         }
-        throw new ConfigException(
-                "recursors: \"%s\" is not a host with an optional port".formatted(text));
+        throw new ConfigException("recursors: \"%s\" is not a host with an optional port".formatted(text));
     }
 
     private SortedMap<String, Duration> serviceTtl() {
@@ -128,9 +112,8 @@ record DnsBinder(
             try {
                 duration = GoDuration.parse(entry.getValue());
             } catch (IllegalArgumentException e) {
-                throw new ConfigException(
-                        "%s: invalid duration \"%s\", expected a value such as \"10s\""
-                                .formatted(key, entry.getValue()));
+                throw new ConfigException("%s: invalid duration \"%s\", expected a value such as \"10s\""
+                        .formatted(key, entry.getValue()));
             }
             all.put(entry.getKey().toLowerCase(Locale.ROOT), ttl(key, duration));
         }

@@ -17,12 +17,7 @@ record HostDefaults(String hostName, List<HostAddress> addresses) {
     private static final Path IPV6_ROUTES = Path.of("/proc/net/ipv6_route");
 
     /** An address of a network interface. {@code bits} is its prefix length. */
-    record HostAddress(
-            String interfaceName,
-            InetAddress address,
-            int bits,
-            boolean isUp,
-            boolean hasDefaultRoute) {}
+    record HostAddress(String interfaceName, InetAddress address, int bits, boolean isUp, boolean hasDefaultRoute) {}
 
     static HostDefaults local() {
         try {
@@ -30,20 +25,18 @@ record HostDefaults(String hostName, List<HostAddress> addresses) {
             var found = new ArrayList<HostAddress>();
             for (NetworkInterface each : NetworkInterface.networkInterfaces().toList()) {
                 for (InterfaceAddress address : each.getInterfaceAddresses()) {
-                    found.add(
-                            new HostAddress(
-                                    each.getName(),
-                                    address.getAddress(),
-                                    address.getNetworkPrefixLength(),
-                                    each.isUp(),
-                                    defaultRoutes.contains(each.getName())));
+                    found.add(new HostAddress(
+                            each.getName(),
+                            address.getAddress(),
+                            address.getNetworkPrefixLength(),
+                            each.isUp(),
+                            defaultRoutes.contains(each.getName())));
                 }
             }
             String name = String.join("", TextFiles.lines(Path.of("/proc/sys/kernel/hostname")));
             return new HostDefaults(name.strip(), found);
         } catch (SocketException e) {
-            throw new ConfigException(
-                    "failed to list the host's network addresses: " + e.getMessage());
+            throw new ConfigException("failed to list the host's network addresses: " + e.getMessage());
         }
     }
 

@@ -12,11 +12,10 @@ import registry.agent.config.ValueType.Section;
 /**
  * The result of loading all configuration sources.
  *
- * @param errors problems that disable part of the agent, such as HTTPS without a certificate. These
- *     errors make {@code registry validate} fail. The agent still starts, because its checks and
- *     DNS interface are not affected.
- * @param healthWatchErrors those of the errors that concern a {@code health} watch. They also fail
- *     a reload, so that a typo does not stop a working watch.
+ * @param errors problems that disable part of the agent, such as HTTPS without a certificate. These errors make
+ *     {@code registry validate} fail. The agent still starts, because its checks and DNS interface are not affected.
+ * @param healthWatchErrors those of the errors that concern a {@code health} watch. They also fail a reload, so that a
+ *     typo does not stop a working watch.
  * @param settings the merged values of all keys that were set, except services, checks and watches
  */
 public record LoadedConfig(
@@ -26,19 +25,17 @@ public record LoadedConfig(
         List<String> healthWatchErrors,
         ObjectNode settings) {
     private static final Pattern RPC_TLS_KEY =
-            Pattern.compile(
-                    "(tls\\.(defaults|internal_rpc)\\.|auto_encrypt\\.|ca_|verify_).*|(cert|key)_file");
+            Pattern.compile("(tls\\.(defaults|internal_rpc)\\.|auto_encrypt\\.|ca_|verify_).*|(cert|key)_file");
 
     /**
-     * Compares this configuration with {@code next} and returns the changed keys that require a
-     * restart. This includes the TLS keys if the agent started without any TLS settings for RPC.
+     * Compares this configuration with {@code next} and returns the changed keys that require a restart. This includes
+     * the TLS keys if the agent started without any TLS settings for RPC.
      */
     public List<String> changesRequiringRestart(LoadedConfig next) {
         boolean addsTls = !config.rpcTls().isUsed() && next.config.rpcTls().isUsed();
         return changes(next)
-                .filter(setting ->
-                        setting.effect() == Effect.STARTUP
-                                || (addsTls && RPC_TLS_KEY.matcher(setting.path()).matches()))
+                .filter(setting -> setting.effect() == Effect.STARTUP
+                        || (addsTls && RPC_TLS_KEY.matcher(setting.path()).matches()))
                 .map(Setting::path)
                 .toList();
     }
@@ -67,9 +64,8 @@ public record LoadedConfig(
     private static Stream<Setting> changes(Section section, JsonNode before, JsonNode after) {
         return SettingsTable.settings(section).stream()
                 .filter(each -> !before.path(each.name()).equals(after.path(each.name())))
-                .flatMap(each ->
-                        each.type() instanceof Section inner
-                                ? changes(inner, before.path(each.name()), after.path(each.name()))
-                                : Stream.of(each));
+                .flatMap(each -> each.type() instanceof Section inner
+                        ? changes(inner, before.path(each.name()), after.path(each.name()))
+                        : Stream.of(each));
     }
 }

@@ -11,9 +11,9 @@ import registry.api.ServiceAddress;
 import registry.api.Weights;
 
 /**
- * The definition of a service instance from a file, a flag or an API request. {@code id} defaults
- * to the name. The service mesh settings, {@code proxy} and {@code connect}, have no effect. They
- * are stored if they come from an API request, and dropped if they come from the configuration.
+ * The definition of a service instance from a file, a flag or an API request. {@code id} defaults to the name. The
+ * service mesh settings, {@code proxy} and {@code connect}, have no effect. They are stored if they come from an API
+ * request, and dropped if they come from the configuration.
  */
 public record ServiceDefinition(
         String id,
@@ -38,8 +38,7 @@ public record ServiceDefinition(
     }
 
     /** Returns a copy with the given token, checks and weights. */
-    public ServiceDefinition with(
-            String newToken, List<CheckDefinition> newChecks, Weights newWeights) {
+    public ServiceDefinition with(String newToken, List<CheckDefinition> newChecks, Weights newWeights) {
         return new ServiceDefinition(
                 id,
                 name,

@@ -6,21 +6,16 @@ import registry.agent.check.CheckDefinition;
 import registry.api.Weights;
 import registry.api.compat.RequestBodyDecoder;
 
-/**
- * Parses a service definition in the format of API requests and of the files in Consul's data
- * directory.
- */
+/** Parses a service definition in the format of API requests and of the files in Consul's data directory. */
 public final class ServiceDefinitionParser {
     private static final CheckDefinition NO_CHECK =
-            RequestBodyDecoder.read(
-                    "{}".getBytes(StandardCharsets.US_ASCII),
-                    in -> in.record(CheckDefinition.class));
+            RequestBodyDecoder.read("{}".getBytes(StandardCharsets.US_ASCII), in -> in.record(CheckDefinition.class));
 
     private ServiceDefinitionParser() {}
 
     /**
-     * Parses a service definition. An empty {@code Check} object is ignored, because Go clients may
-     * send one for a service that has no check.
+     * Parses a service definition. An empty {@code Check} object is ignored, because Go clients may send one for a
+     * service that has no check.
      */
     public static ServiceDefinition service(RequestBodyDecoder body) {
         body.limit("Tags", DefinitionValidator.MAX_TAGS, DefinitionValidator.TOO_MANY_TAGS);

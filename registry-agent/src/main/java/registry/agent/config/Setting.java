@@ -32,19 +32,17 @@ record Setting(
     }
 
     /**
-     * Returns the reason why the key is ignored or rejected. The first letter is lowercased for use
-     * within a sentence, unless it starts an acronym.
+     * Returns the reason why the key is ignored or rejected. The first letter is lowercased for use within a sentence,
+     * unless it starts an acronym.
      */
     String reason() {
         boolean isWord = description.length() > 1 && !Character.isUpperCase(description.charAt(1));
-        return isWord
-                ? description.substring(0, 1).toLowerCase(Locale.ROOT) + description.substring(1)
-                : description;
+        return isWord ? description.substring(0, 1).toLowerCase(Locale.ROOT) + description.substring(1) : description;
     }
 
     /**
-     * Returns the value after checking its range. If the setting is marked {@code positive}, a zero
-     * or negative value selects the default.
+     * Returns the value after checking its range. If the setting is marked {@code positive}, a zero or negative value
+     * selects the default.
      */
     long inRange(long value) {
         if (positive && value <= 0) {
@@ -64,8 +62,8 @@ record Setting(
     }
 
     /**
-     * Returns the duration, or throws if it is below the setting's minimum. If the setting is
-     * marked {@code positive}, a zero or negative value selects the default.
+     * Returns the duration, or throws if it is below the setting's minimum. If the setting is marked {@code positive},
+     * a zero or negative value selects the default.
      */
     Duration inRange(Duration value) {
         if (positive && !value.isPositive()) {
@@ -73,12 +71,8 @@ record Setting(
         }
         String min = limit(0);
         if (!min.isEmpty() && value.compareTo(GoDuration.parse(min)) < 0) {
-            throw new ConfigException(
-                    "%s must be >= %s, is %s"
-                            .formatted(
-                                    path,
-                                    GoDuration.format(GoDuration.parse(min)),
-                                    GoDuration.format(value)));
+            throw new ConfigException("%s must be >= %s, is %s"
+                    .formatted(path, GoDuration.format(GoDuration.parse(min)), GoDuration.format(value)));
         }
         return value;
     }

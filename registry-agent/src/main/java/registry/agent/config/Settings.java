@@ -22,23 +22,18 @@ import registry.api.duration.GoDuration;
 import registry.api.json.ConsulNamingStrategy;
 import registry.api.json.Json;
 
-/**
- * Typed access to a validated configuration tree. A missing key has its default value from {@code
- * settings.txt}.
- */
+/** Typed access to a validated configuration tree. A missing key has its default value from {@code settings.txt}. */
 record Settings(ObjectNode tree, Section section) {
     /**
-     * Merges {@code upper} into {@code lower}. Scalars are replaced, lists are appended, and
-     * objects are merged recursively.
+     * Merges {@code upper} into {@code lower}. Scalars are replaced, lists are appended, and objects are merged
+     * recursively.
      */
     static void merge(ObjectNode lower, ObjectNode upper) {
         for (Map.Entry<String, JsonNode> field : upper.properties()) {
             JsonNode existing = lower.get(field.getKey());
-            if (existing instanceof ObjectNode object
-                    && field.getValue() instanceof ObjectNode override) {
+            if (existing instanceof ObjectNode object && field.getValue() instanceof ObjectNode override) {
                 merge(object, override);
-            } else if (existing instanceof ArrayNode list
-                    && field.getValue() instanceof ArrayNode more) {
+            } else if (existing instanceof ArrayNode list && field.getValue() instanceof ArrayNode more) {
                 list.addAll(more);
             } else {
                 lower.set(field.getKey(), field.getValue().deepCopy());
@@ -47,8 +42,8 @@ record Settings(ObjectNode tree, Section section) {
     }
 
     /**
-     * Returns whether a key is set. The key may be given in the snake_case of configuration files
-     * or in the CamelCase of Consul's API.
+     * Returns whether a key is set. The key may be given in the snake_case of configuration files or in the CamelCase
+     * of Consul's API.
      */
     boolean has(String key) {
         return tree.has(setting(key).name());
@@ -84,15 +79,15 @@ record Settings(ObjectNode tree, Section section) {
         return text.isEmpty() ? defaultValue : text;
     }
 
-    @Nullable Path path(String key) {
+    @Nullable
+    Path path(String key) {
         String text = getString(key);
         return text.isEmpty() ? null : path(setting(key).path(), text);
     }
 
     static Path path(String name, String text) {
         // Errors quote paths, so reject a private key that was given in place of its file.
-        ConfigException.throwIf(
-                text.contains("-----BEGIN"), "%s: found PEM data, expected a path", name);
+        ConfigException.throwIf(text.contains("-----BEGIN"), "%s: found PEM data, expected a path", name);
         try {
             return Path.of(text);
         } catch (InvalidPathException e) {
@@ -115,8 +110,7 @@ record Settings(ObjectNode tree, Section section) {
     long getLong(String key) {
         Setting setting = setting(key);
         JsonNode value = value(setting);
-        return setting.inRange(
-                value.isMissingNode() ? Long.parseLong(setting.defaultValue()) : value.longValue());
+        return setting.inRange(value.isMissingNode() ? Long.parseLong(setting.defaultValue()) : value.longValue());
     }
 
     /** Returns a port, or -1 if it is disabled. */
@@ -149,8 +143,8 @@ record Settings(ObjectNode tree, Section section) {
     }
 
     /**
-     * Converts this section to a JSON object that uses the API's field names. Defaults are applied,
-     * ranges are checked, and ignored keys are omitted.
+     * Converts this section to a JSON object that uses the API's field names. Defaults are applied, ranges are checked,
+     * and ignored keys are omitted.
      */
     private ObjectNode json() {
         ObjectNode json = JsonNodeFactory.instance.objectNode();
@@ -171,8 +165,7 @@ record Settings(ObjectNode tree, Section section) {
                     ObjectNode all = json.putObject(name);
                     value(setting)
                             .properties()
-                            .forEach(each ->
-                                    all.set(each.getKey(), json(each.getValue(), map.of())));
+                            .forEach(each -> all.set(each.getKey(), json(each.getValue(), map.of())));
                 }
                 case Scalar.BOOL -> json.put(name, getBoolean(key));
                 case Scalar.INT -> json.put(name, getInt(key));
@@ -188,10 +181,9 @@ record Settings(ObjectNode tree, Section section) {
     }
 
     /**
-     * Returns the definitions from a pair of keys such as {@code service} and {@code services}. The
-     * definition under {@code singular}, if any, comes before those under {@code plural}. Each key
-     * of the returned map is the path of a definition in the configuration, such as {@code
-     * services[0]}.
+     * Returns the definitions from a pair of keys such as {@code service} and {@code services}. The definition under
+     * {@code singular}, if any, comes before those under {@code plural}. Each key of the returned map is the path of a
+     * definition in the configuration, such as {@code services[0]}.
      */
     Map<String, Settings> oneOrMore(String singular, String plural) {
         var all = new LinkedHashMap<String, Settings>();

@@ -10,8 +10,8 @@ import registry.agent.config.ValueType.Sections;
 import registry.api.json.Json;
 
 /**
- * Generates the JSON Schema of the configuration for editors. The build runs this class when it
- * assembles the distribution.
+ * Generates the JSON Schema of the configuration for editors. The build runs this class when it assembles the
+ * distribution.
  */
 final class SettingsSchema {
     private static final String TEXT = "{\"type\":\"string\"}";
@@ -65,8 +65,7 @@ final class SettingsSchema {
             case Sections sections -> LIST.formatted(reference(sections.of()));
             case SectionMap map -> MAP.formatted(reference(map.of()));
             case Scalar.TEXT -> TEXT;
-            case Scalar.DURATION ->
-                    "{\"type\":\"string\",\"pattern\":\"^-?([0-9.]+(ns|us|µs|ms|s|m|h))+$|^0$\"}";
+            case Scalar.DURATION -> "{\"type\":\"string\",\"pattern\":\"^-?([0-9.]+(ns|us|µs|ms|s|m|h))+$|^0$\"}";
             case Scalar.BOOL -> "{\"type\":\"boolean\"}";
             case Scalar.NUMBER -> "{\"type\":\"number\"}";
             case Scalar.SERVICE_PORT -> integerSchema("0..65535");

@@ -23,14 +23,15 @@ final class SettingsTable {
     static final Section CONFIG = new SettingsTable().section("");
 
     /**
-     * The lines of {@code settings.txt}, grouped by section name. Each line is split into its
-     * columns, without surrounding whitespace.
+     * The lines of {@code settings.txt}, grouped by section name. Each line is split into its columns, without
+     * surrounding whitespace.
      */
     private final Map<String, List<String[]>> lines = new LinkedHashMap<>();
 
     private SettingsTable() {
         String section = "";
-        for (String line : TextFiles.resource(SettingsTable.class, RESOURCE).lines().toList()) {
+        for (String line :
+                TextFiles.resource(SettingsTable.class, RESOURCE).lines().toList()) {
             if (line.startsWith("[")) {
                 section = line.substring(1, line.indexOf(']'));
             } else if (!line.isBlank() && !line.startsWith("#")) {
@@ -49,8 +50,8 @@ final class SettingsTable {
     }
 
     /**
-     * Converts a key to lower case and removes its underscores, so that its snake_case and
-     * CamelCase spellings find the same setting.
+     * Converts a key to lower case and removes its underscores, so that its snake_case and CamelCase spellings find the
+     * same setting.
      */
     static String normalizeKey(String key) {
         return key.toLowerCase(Locale.ROOT).replace("_", "");
@@ -72,10 +73,9 @@ final class SettingsTable {
             key = dot < 0 ? key : key.substring(0, dot);
             if (!key.isEmpty() && !keys.containsKey(normalizeKey(key))) {
                 String inner = prefix + key;
-                ValueType type =
-                        lines.containsKey(inner + WILDCARD_SUFFIX)
-                                ? new SectionMap(section(inner + WILDCARD_SUFFIX))
-                                : section(inner);
+                ValueType type = lines.containsKey(inner + WILDCARD_SUFFIX)
+                        ? new SectionMap(section(inner + WILDCARD_SUFFIX))
+                        : section(inner);
                 keys.put(
                         normalizeKey(key),
                         new Setting(
@@ -96,15 +96,13 @@ final class SettingsTable {
 
     private Setting setting(String prefix, String name, String[] line) {
         boolean positive = line[1].startsWith("positive ");
-        String[] type =
-                (positive ? line[1].substring("positive ".length()) : line[1]).split(" ", 2);
+        String[] type = (positive ? line[1].substring("positive ".length()) : line[1]).split(" ", 2);
         String range = type.length > 1 && type[1].contains("..") ? type[1] : "";
-        ValueType valueType =
-                switch (type[0]) {
-                    case "object" -> section(type[1]);
-                    case "list" -> new Sections(section(type[1]));
-                    default -> Scalar.valueOf(type[0].toUpperCase(Locale.ROOT).replace('-', '_'));
-                };
+        ValueType valueType = switch (type[0]) {
+            case "object" -> section(type[1]);
+            case "list" -> new Sections(section(type[1]));
+            default -> Scalar.valueOf(type[0].toUpperCase(Locale.ROOT).replace('-', '_'));
+        };
         return new Setting(
                 /* path= */ prefix + name,
                 name,

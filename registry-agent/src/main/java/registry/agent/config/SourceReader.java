@@ -30,10 +30,7 @@ final class SourceReader {
     private final String format;
     private final Consumer<String> warnings;
 
-    /**
-     * The content of one source. {@code file} is null for command-line flags, including {@code
-     * -hcl}.
-     */
+    /** The content of one source. {@code file} is null for command-line flags, including {@code -hcl}. */
     record Source(String name, @Nullable Path file, JsonNode tree) {}
 
     SourceReader(String format, Consumer<String> warnings) {
@@ -45,27 +42,25 @@ final class SourceReader {
     }
 
     /**
-     * Returns the file itself, or the files of a directory in the byte order of their names.
-     * Subdirectories are not searched. Files of an unknown format are skipped with a single
-     * warning.
+     * Returns the file itself, or the files of a directory in the byte order of their names. Subdirectories are not
+     * searched. Files of an unknown format are skipped with a single warning.
      */
     List<String> files(String path) {
         Path file = Settings.path("config", path);
         if (!Files.exists(file)) {
             throw openFailed(path, new NoSuchFileException(path));
         }
-        List<String> files =
-                Files.isDirectory(file)
-                        ? entries(file, path).stream()
-                                .filter(entry -> !Files.isDirectory(entry))
-                                .map(entry -> entry.normalize().toString())
-                                .toList()
-                        : List.of(path);
-        List<String> skipped = files.stream().filter(name -> !hasKnownFormat(name)).toList();
+        List<String> files = Files.isDirectory(file)
+                ? entries(file, path).stream()
+                        .filter(entry -> !Files.isDirectory(entry))
+                        .map(entry -> entry.normalize().toString())
+                        .toList()
+                : List.of(path);
+        List<String> skipped =
+                files.stream().filter(name -> !hasKnownFormat(name)).toList();
         if (!skipped.isEmpty()) {
-            warnings.accept(
-                    "skipping file%s %s, extension must be .hcl or .json, or config format must be set"
-                            .formatted(skipped.size() == 1 ? "" : "s", String.join(", ", skipped)));
+            warnings.accept("skipping file%s %s, extension must be .hcl or .json, or config format must be set"
+                    .formatted(skipped.size() == 1 ? "" : "s", String.join(", ", skipped)));
         }
         return files.stream().filter(this::hasKnownFormat).toList();
     }
@@ -76,15 +71,13 @@ final class SourceReader {
 
     private static List<Path> entries(Path directory, String name) {
         try (Stream<Path> entries = Files.list(directory)) {
-            return entries.sorted((a, b) ->
-                            Arrays.compareUnsigned(
-                                    a.getFileName().toString().getBytes(StandardCharsets.UTF_8),
-                                    b.getFileName().toString().getBytes(StandardCharsets.UTF_8)))
+            return entries.sorted((a, b) -> Arrays.compareUnsigned(
+                            a.getFileName().toString().getBytes(StandardCharsets.UTF_8),
+                            b.getFileName().toString().getBytes(StandardCharsets.UTF_8)))
                     .toList();
         } catch (IOException e) {
             throw new ConfigException(
-                    "config: Readdir failed on %s. open %s: %s"
-                            .formatted(name, name, DurableFiles.reason(e)));
+                    "config: Readdir failed on %s. open %s: %s".formatted(name, name, DurableFiles.reason(e)));
         }
     }
 
@@ -108,15 +101,13 @@ final class SourceReader {
             return HclParser.parse(new String(text, StandardCharsets.UTF_8));
         } catch (HclParser.SyntaxException e) {
             throw new ConfigException(
-                    "failed to parse %s:%d:%d: %s"
-                            .formatted(name, e.line(), e.column(), e.getMessage()));
+                    "failed to parse %s:%d:%d: %s".formatted(name, e.line(), e.column(), e.getMessage()));
         }
     }
 
     private static ConfigException openFailed(String name, IOException cause) {
         return new ConfigException(
-                "config: Open failed on %s. open %s: %s"
-                        .formatted(name, name, DurableFiles.reason(cause)));
+                "config: Open failed on %s. open %s: %s".formatted(name, name, DurableFiles.reason(cause)));
     }
 
     /** Parses JSON. Returns an empty object if the input is empty. */
@@ -125,10 +116,8 @@ final class SourceReader {
             JsonNode tree = READER.readTree(text);
             return tree.isMissingNode() ? JsonNodeFactory.instance.objectNode() : tree;
         } catch (JsonProcessingException e) {
-            String message =
-                    e instanceof JsonEOFException ? "unexpected end of JSON input" : describe(e);
-            throw new ConfigException(
-                    "failed to parse %s: %s%s".formatted(name, message, position(e, text)));
+            String message = e instanceof JsonEOFException ? "unexpected end of JSON input" : describe(e);
+            throw new ConfigException("failed to parse %s: %s%s".formatted(name, message, position(e, text)));
         } catch (IOException e) {
             throw new ConfigException("failed to parse %s: %s".formatted(name, e.getMessage()));
         }
@@ -148,8 +137,6 @@ final class SourceReader {
             return ""; // Keep Consul's message, which already names the place.
         }
         var location = e.getLocation();
-        return location != null
-                ? " (line %d, column %d)".formatted(location.getLineNr(), location.getColumnNr())
-                : "";
+        return location != null ? " (line %d, column %d)".formatted(location.getLineNr(), location.getColumnNr()) : "";
     }
 }

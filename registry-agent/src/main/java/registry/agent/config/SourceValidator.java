@@ -20,14 +20,14 @@ import registry.api.duration.GoDuration;
 import registry.common.cli.SpellingSuggestions;
 
 /**
- * Validates one source against the known keys. Each source is validated before the merge, so that
- * errors can name the source. The resulting tree uses the canonical key names of {@code
- * settings.txt}, omits settings whose value is null, and has only values of the correct types.
+ * Validates one source against the known keys. Each source is validated before the merge, so that errors can name the
+ * source. The resulting tree uses the canonical key names of {@code settings.txt}, omits settings whose value is null,
+ * and has only values of the correct types.
  */
 final class SourceValidator {
     /**
-     * The shape of a misspelled key. Any other unknown key is not quoted, because a syntax error
-     * can turn a secret into a key.
+     * The shape of a misspelled key. Any other unknown key is not quoted, because a syntax error can turn a secret into
+     * a key.
      */
     private static final Pattern KEY = Pattern.compile("[\\p{L}_ .$#@/-]*(\\d[\\p{L}_ .-]*){0,3}");
 
@@ -38,9 +38,9 @@ final class SourceValidator {
     /**
      * An occurrence of a key in a configuration source.
      *
-     * @param isActive whether the value requests behavior other than the default. It is false for
-     *     the default value, an empty value, and a number that is not positive. It is also false if
-     *     the key's section has {@code enabled = false}.
+     * @param isActive whether the value requests behavior other than the default. It is false for the default value, an
+     *     empty value, and a number that is not positive. It is also false if the key's section has {@code enabled =
+     *     false}.
      */
     record KeyUsage(String source, String path, Setting setting, boolean isActive) {}
 
@@ -52,11 +52,10 @@ final class SourceValidator {
     /**
      * Returns the validated tree.
      *
-     * @throws ConfigException if a value is invalid or a key is unknown. The message describes the
-     *     first invalid value or, if there is none, lists all unknown keys in Consul's format.
+     * @throws ConfigException if a value is invalid or a key is unknown. The message describes the first invalid value
+     *     or, if there is none, lists all unknown keys in Consul's format.
      */
-    static ObjectNode check(
-            String source, JsonNode raw, Section section, Consumer<KeyUsage> usages) {
+    static ObjectNode check(String source, JsonNode raw, Section section, Consumer<KeyUsage> usages) {
         var tree = new SourceValidator(source, usages);
         if (!raw.isObject() && !raw.isNull()) {
             throw tree.parseError("", "%s, expected an object".formatted(typeOf(raw)));
@@ -64,13 +63,10 @@ final class SourceValidator {
         return tree.root("", raw, section);
     }
 
-    /**
-     * Validates the entry of {@code watches} at {@code path}, as {@link #check} does for a source.
-     */
+    /** Validates the entry of {@code watches} at {@code path}, as {@link #check} does for a source. */
     static ObjectNode checkWatch(String source, String path, ObjectNode raw) {
         Setting watches = Objects.requireNonNull(SettingsTable.CONFIG.keys().get("watches"));
-        return new SourceValidator(source, _ -> {})
-                .root(path, raw, ((Sections) watches.type()).of());
+        return new SourceValidator(source, _ -> {}).root(path, raw, ((Sections) watches.type()).of());
     }
 
     private ObjectNode root(String path, JsonNode raw, Section section) {
@@ -94,10 +90,10 @@ final class SourceValidator {
         for (Map.Entry<String, JsonNode> entry : raw.properties()) {
             Setting setting = section.keys().get(SettingsTable.normalizeKey(entry.getKey()));
             if (setting == null) {
-                String hint =
-                        SpellingSuggestions.of(entry.getKey(), section.keys().keySet())
-                                .map(" (did you mean %s?)"::formatted)
-                                .orElse("");
+                String hint = SpellingSuggestions.of(
+                                entry.getKey(), section.keys().keySet())
+                        .map(" (did you mean %s?)"::formatted)
+                        .orElse("");
                 String key = KEY.matcher(entry.getKey()).matches() ? entry.getKey() : "(redacted)";
                 unknown.add(join(path, key) + hint);
             } else if (!entry.getValue().isNull()) {
@@ -105,12 +101,7 @@ final class SourceValidator {
                 JsonNode value = value(location, entry.getValue(), setting.type());
                 checked.set(setting.name(), value);
                 if (setting.type() instanceof Scalar) {
-                    usages.accept(
-                            new KeyUsage(
-                                    source,
-                                    location,
-                                    setting,
-                                    !isDisabled && isActive(setting, value)));
+                    usages.accept(new KeyUsage(source, location, setting, !isDisabled && isActive(setting, value)));
                 }
             }
         }
@@ -121,20 +112,18 @@ final class SourceValidator {
         if (value.isBoolean()) {
             return value.booleanValue() != Boolean.parseBoolean(setting.defaultValue());
         }
-        return isActive(value)
-                && (value.isContainerNode() || !value.asText().equals(setting.defaultValue()));
+        return isActive(value) && (value.isContainerNode() || !value.asText().equals(setting.defaultValue()));
     }
 
     /**
-     * Returns whether a value turns a feature on. Returns false for {@code false}, empty values,
-     * numbers that are not positive, and objects with {@code enabled = false}. Other lists and
-     * objects are active if they contain an active value or a sidecar service.
+     * Returns whether a value turns a feature on. Returns false for {@code false}, empty values, numbers that are not
+     * positive, and objects with {@code enabled = false}. Other lists and objects are active if they contain an active
+     * value or a sidecar service.
      */
     private static boolean isActive(JsonNode value) {
         if (value.isContainerNode()) {
             // In Consul, an empty sidecar_service registers a sidecar with default settings.
-            boolean hasSidecar =
-                    value.hasNonNull("sidecar_service") || value.hasNonNull("SidecarService");
+            boolean hasSidecar = value.hasNonNull("sidecar_service") || value.hasNonNull("SidecarService");
             return value.path("enabled").asBoolean(true)
                     && (hasSidecar || value.valueStream().anyMatch(SourceValidator::isActive));
         }
@@ -145,8 +134,7 @@ final class SourceValidator {
 
     private JsonNode value(String path, JsonNode raw, ValueType valueType) {
         return switch (valueType) {
-            case Scalar scalar ->
-                    scalar(path, scalar == Scalar.TEXTS ? raw : unwrapped(raw), scalar);
+            case Scalar scalar -> scalar(path, scalar == Scalar.TEXTS ? raw : unwrapped(raw), scalar);
             case Section section -> section(path, object(path, unwrapped(raw)), section);
             case Sections sections -> sections(path, raw, sections.of());
             case SectionMap map -> sectionMap(path, object(path, raw), map.of());
@@ -158,8 +146,8 @@ final class SourceValidator {
     }
 
     /**
-     * Returns the element of a single-element list, or any other value unchanged. This allows such
-     * a list to be used in place of a single value.
+     * Returns the element of a single-element list, or any other value unchanged. This allows such a list to be used in
+     * place of a single value.
      */
     private static JsonNode unwrapped(JsonNode raw) {
         return raw.isArray() && raw.size() == 1 ? raw.get(0) : raw;
@@ -172,9 +160,7 @@ final class SourceValidator {
         boolean several = raw.isArray() && (path.endsWith("service") || path.endsWith("check"));
         if (several && isHcl() && path.indexOf('.') < 0) {
             // This is Consul's message for repeated blocks.
-            throw parseError(
-                    "",
-                    "1 error(s) decoding:\n\n* '%s' expected a map, got 'slice'".formatted(path));
+            throw parseError("", "1 error(s) decoding:\n\n* '%s' expected a map, got 'slice'".formatted(path));
         }
         String hint = several ? " (use \"" + path + "s\" for a list)" : "";
         throw parseError(path, "%s, expected an object%s".formatted(typeOf(raw), hint));
@@ -183,10 +169,9 @@ final class SourceValidator {
     private ArrayNode sections(String path, JsonNode raw, Section of) {
         ArrayNode checked = JsonNodeFactory.instance.arrayNode();
         // A single HCL block is accepted as a list with one element.
-        JsonNode members =
-                raw.isObject() && isHcl()
-                        ? JsonNodeFactory.instance.arrayNode().add(raw)
-                        : list(path, raw, "a list of objects");
+        JsonNode members = raw.isObject() && isHcl()
+                ? JsonNodeFactory.instance.arrayNode().add(raw)
+                : list(path, raw, "a list of objects");
         for (JsonNode entry : members) {
             String location = "%s[%d]".formatted(path, checked.size());
             checked.add(section(location, object(location, entry), of));
@@ -198,26 +183,23 @@ final class SourceValidator {
         ObjectNode checked = JsonNodeFactory.instance.objectNode();
         for (Map.Entry<String, JsonNode> entry : raw.properties()) {
             String location = join(path, entry.getKey());
-            checked.set(
-                    entry.getKey(),
-                    section(location, object(location, unwrapped(entry.getValue())), of));
+            checked.set(entry.getKey(), section(location, object(location, unwrapped(entry.getValue())), of));
         }
         return checked;
     }
 
     private JsonNode scalar(String path, JsonNode raw, Scalar shape) {
-        boolean matches =
-                switch (shape) {
-                    case TEXT -> raw.isTextual();
-                    case BOOL -> raw.isBoolean();
-                    case INT -> isInteger(raw);
-                    case NUMBER -> raw.isNumber();
-                    case SERVICE_PORT -> isInteger(raw) && raw.canConvertToInt();
-                    case PORT -> isInteger(raw) && raw.longValue() <= 65535;
-                    case DURATION -> raw.isTextual() && isDuration(path, raw.textValue());
-                    case ANY -> true;
-                    case TEXTS, TEXT_MAP, TEXTS_MAP -> true;
-                };
+        boolean matches = switch (shape) {
+            case TEXT -> raw.isTextual();
+            case BOOL -> raw.isBoolean();
+            case INT -> isInteger(raw);
+            case NUMBER -> raw.isNumber();
+            case SERVICE_PORT -> isInteger(raw) && raw.canConvertToInt();
+            case PORT -> isInteger(raw) && raw.longValue() <= 65535;
+            case DURATION -> raw.isTextual() && isDuration(path, raw.textValue());
+            case ANY -> true;
+            case TEXTS, TEXT_MAP, TEXTS_MAP -> true;
+        };
         if (!matches) {
             boolean maybeSecret = shape == Scalar.TEXT || path.contains("token");
             String found = maybeSecret ? typeOf(raw) : describe(raw);
@@ -238,8 +220,7 @@ final class SourceValidator {
     }
 
     private static boolean isInteger(JsonNode raw) {
-        return (raw.isIntegralNumber() || raw.canConvertToExactIntegral())
-                && raw.canConvertToLong();
+        return (raw.isIntegralNumber() || raw.canConvertToExactIntegral()) && raw.canConvertToLong();
     }
 
     private boolean isDuration(String path, String text) {
@@ -262,12 +243,9 @@ final class SourceValidator {
         for (int index = 0; container.isArray() && index < container.size(); index++) {
             requireText(path + "[" + index + "]", container.get(index));
         }
-        container
-                .properties()
-                .forEach(entry -> requireText(join(path, entry.getKey()), entry.getValue()));
+        container.properties().forEach(entry -> requireText(join(path, entry.getKey()), entry.getValue()));
         if (container.size() > 10_000) {
-            throw parseError(
-                    path, "%d elements, expected at most 10000".formatted(container.size()));
+            throw parseError(path, "%d elements, expected at most 10000".formatted(container.size()));
         }
     }
 
@@ -283,8 +261,8 @@ final class SourceValidator {
     }
 
     /**
-     * Describes a value only by its type. Errors use this wherever a string, list or object is
-     * expected, because the value may be a token, a command line or a URL with a password.
+     * Describes a value only by its type. Errors use this wherever a string, list or object is expected, because the
+     * value may be a token, a command line or a URL with a password.
      */
     private static String typeOf(JsonNode value) {
         return switch (value.getNodeType()) {

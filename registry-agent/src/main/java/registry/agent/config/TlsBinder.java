@@ -14,8 +14,8 @@ import registry.rpc.transport.TransportTls;
 
 /**
  * Converts the TLS settings to the TLS configuration for RPC, HTTPS and health checks. A key in
- * {@code tls.internal_rpc} or {@code tls.https} takes precedence over {@code tls.defaults}, which
- * takes precedence over the top-level key.
+ * {@code tls.internal_rpc} or {@code tls.https} takes precedence over {@code tls.defaults}, which takes precedence over
+ * the top-level key.
  */
 record TlsBinder(Settings settings, Consumer<String> warnings) {
     private static final String RPC = "internal_rpc";
@@ -24,22 +24,18 @@ record TlsBinder(Settings settings, Consumer<String> warnings) {
 
     TransportTls.Config rpc(String domain) {
         boolean autoEncrypt = settings.section("auto_encrypt").getBoolean("tls");
-        boolean hostname =
-                sectionWith(RPC, "verify_server_hostname").getBoolean("verify_server_hostname");
-        var tls =
-                new TransportTls.Config(
-                        ca(RPC),
-                        /* certificate= */ pairedFile(RPC, "cert_file"),
-                        pairedFile(RPC, "key_file"),
-                        sectionWith(RPC, "verify_incoming").getBoolean("verify_incoming")
-                                || settings.getBoolean("verify_incoming_rpc"),
-                        /* allowAgents= */ settings.section("auto_encrypt").getBoolean("allow_tls"),
-                        sectionWith(RPC, "verify_outgoing").getBoolean("verify_outgoing")
-                                || hostname
-                                || autoEncrypt,
-                        hostname ? "server." + domain : "",
-                        onlyTls13(RPC),
-                        cipherSuites(RPC));
+        boolean hostname = sectionWith(RPC, "verify_server_hostname").getBoolean("verify_server_hostname");
+        var tls = new TransportTls.Config(
+                ca(RPC),
+                /* certificate= */ pairedFile(RPC, "cert_file"),
+                pairedFile(RPC, "key_file"),
+                sectionWith(RPC, "verify_incoming").getBoolean("verify_incoming")
+                        || settings.getBoolean("verify_incoming_rpc"),
+                /* allowAgents= */ settings.section("auto_encrypt").getBoolean("allow_tls"),
+                sectionWith(RPC, "verify_outgoing").getBoolean("verify_outgoing") || hostname || autoEncrypt,
+                hostname ? "server." + domain : "",
+                onlyTls13(RPC),
+                cipherSuites(RPC));
         if (isUnpaired(RPC) || isUnpaired(HTTPS)) {
             warnings.accept("cert_file and key_file have no effect unless both are set");
         }
@@ -65,24 +61,21 @@ record TlsBinder(Settings settings, Consumer<String> warnings) {
      * @param addresses the addresses to listen on, or an empty list if HTTPS is disabled
      */
     Https https(List<String> addresses) {
-        var https =
-                new Https(
-                        addresses,
-                        files(HTTPS),
-                        sectionWith(HTTPS, "verify_incoming").getBoolean("verify_incoming")
-                                || settings.getBoolean("verify_incoming_https"),
-                        onlyTls13(HTTPS),
-                        cipherSuites(HTTPS),
-                        settings.section("limits").getDuration("https_handshake_timeout"));
+        var https = new Https(
+                addresses,
+                files(HTTPS),
+                sectionWith(HTTPS, "verify_incoming").getBoolean("verify_incoming")
+                        || settings.getBoolean("verify_incoming_https"),
+                onlyTls13(HTTPS),
+                cipherSuites(HTTPS),
+                settings.section("limits").getDuration("https_handshake_timeout"));
 
-        boolean verifyRequested =
-                settings.getBoolean("verify_incoming_https")
-                        || settings.section("tls").section(HTTPS).getBoolean("verify_incoming");
+        boolean verifyRequested = settings.getBoolean("verify_incoming_https")
+                || settings.section("tls").section(HTTPS).getBoolean("verify_incoming");
         if (addresses.isEmpty() && verifyRequested) {
-            warnings.accept(
-                    "verify_incoming_https and tls.https.verify_incoming have no effect because HTTPS is "
-                            + "disabled: set ports.https. Plain HTTP does not verify clients, so "
-                            + "set ports.http to -1 once all clients use HTTPS");
+            warnings.accept("verify_incoming_https and tls.https.verify_incoming have no effect because HTTPS is "
+                    + "disabled: set ports.https. Plain HTTP does not verify clients, so "
+                    + "set ports.http to -1 once all clients use HTTPS");
         }
         throwIf(
                 !addresses.isEmpty() && https.verifyIncoming() && https.files().ca() == null,
@@ -111,14 +104,13 @@ record TlsBinder(Settings settings, Consumer<String> warnings) {
     }
 
     private @Nullable TlsFile ca(String protocol) {
-        String key =
-                sectionWith(protocol, "ca_file").path("ca_file") == null ? "ca_path" : "ca_file";
+        String key = sectionWith(protocol, "ca_file").path("ca_file") == null ? "ca_path" : "ca_file";
         return TlsFile.of(key, sectionWith(protocol, key).path(key));
     }
 
     /**
-     * Returns the section with the highest precedence that sets the key. Returns the top-level
-     * settings if neither the protocol's section nor {@code tls.defaults} sets it.
+     * Returns the section with the highest precedence that sets the key. Returns the top-level settings if neither the
+     * protocol's section nor {@code tls.defaults} sets it.
      */
     private Settings sectionWith(String protocol, String key) {
         Settings tls = settings.section("tls");
@@ -128,21 +120,20 @@ record TlsBinder(Settings settings, Consumer<String> warnings) {
     }
 
     private List<String> cipherSuites(String protocol) {
-        String text =
-                sectionWith(protocol, "tls_cipher_suites").getString("tls_cipher_suites").strip();
+        String text = sectionWith(protocol, "tls_cipher_suites")
+                .getString("tls_cipher_suites")
+                .strip();
         return text.isEmpty() ? List.of() : List.of(COMMAS.split(text));
     }
 
     private boolean onlyTls13(String protocol) {
         String version = sectionWith(protocol, "tls_min_version").getString("tls_min_version");
         return switch (version) {
-            case "", "tls10", "tls11", "tls12", "TLSv1_0", "TLSv1_1", "TLSv1_2", "TLS_AUTO" ->
-                    false;
+            case "", "tls10", "tls11", "tls12", "TLSv1_0", "TLSv1_1", "TLSv1_2", "TLS_AUTO" -> false;
             case "tls13", "TLSv1_3" -> true;
             default ->
-                    throw new ConfigException(
-                            "tls_min_version: \"%s\", expected \"TLSv1_2\" or \"TLSv1_3\""
-                                    .formatted(version));
+                throw new ConfigException(
+                        "tls_min_version: \"%s\", expected \"TLSv1_2\" or \"TLSv1_3\"".formatted(version));
         };
     }
 }

@@ -18,10 +18,7 @@ sealed interface ValueType {
         TEXT_MAP("an object whose values are strings"),
         /** A map from names to lists of strings, such as HTTP headers. */
         TEXTS_MAP("an object whose values are lists of strings"),
-        /**
-         * A value of any type. This type is used for settings that are ignored or are validated by
-         * other code.
-         */
+        /** A value of any type. This type is used for settings that are ignored or are validated by other code. */
         ANY("anything");
 
         private final String description;
@@ -39,17 +36,13 @@ sealed interface ValueType {
     /**
      * An object with a fixed set of keys.
      *
-     * @param keys the settings by normalized name. A setting has an additional entry for each of
-     *     its aliases.
+     * @param keys the settings by normalized name. A setting has an additional entry for each of its aliases.
      */
     record Section(Map<String, Setting> keys) implements ValueType {}
 
     /** A list of objects that have the same keys. */
     record Sections(Section of) implements ValueType {}
 
-    /**
-     * An object with user-defined keys, in which every value is an object of the section type
-     * {@code of}.
-     */
+    /** An object with user-defined keys, in which every value is an object of the section type {@code of}. */
     record SectionMap(Section of) implements ValueType {}
 }

@@ -14,42 +14,32 @@ import java.util.stream.Stream;
 import registry.api.duration.GoDuration;
 
 /**
- * An entry of {@code watches} in a configuration file, with its parameters as they were written.
- * Most validation messages are the same as in Consul.
+ * An entry of {@code watches} in a configuration file, with its parameters as they were written. Most validation
+ * messages are the same as in Consul.
  */
 public record WatchDefinition(String type, ObjectNode parameters) {
-    private static final String URL_REQUIRED =
-            "http_handler_config.path must be an http or https URL";
+    private static final String URL_REQUIRED = "http_handler_config.path must be an http or https URL";
 
     private static final Set<String> COMMON =
-            Set.of(
-                    "type",
-                    "datacenter",
-                    "token",
-                    "stale",
-                    "handler",
-                    "args",
-                    "handler_type",
-                    "http_handler_config");
+            Set.of("type", "datacenter", "token", "stale", "handler", "args", "handler_type", "http_handler_config");
 
-    private static final Map<String, Set<String>> PARAMETERS =
-            Map.of(
-                    "key", Set.of("key"),
-                    "keyprefix", Set.of("prefix"),
-                    "services", Set.of("filter"),
-                    "nodes", Set.of("filter"),
-                    "service", Set.of("service", "tag", "passingonly", "filter"),
-                    "checks", Set.of("service", "state", "filter"),
-                    "event", Set.of("name"),
-                    "health", Set.of("risk_delay"));
+    private static final Map<String, Set<String>> PARAMETERS = Map.of(
+            "key", Set.of("key"),
+            "keyprefix", Set.of("prefix"),
+            "services", Set.of("filter"),
+            "nodes", Set.of("filter"),
+            "service", Set.of("service", "tag", "passingonly", "filter"),
+            "checks", Set.of("service", "state", "filter"),
+            "event", Set.of("name"),
+            "health", Set.of("risk_delay"));
 
     /** The name of the required parameter, for each watch type that has one. */
     private static final Map<String, String> REQUIRED =
             Map.of("key", "key", "keyprefix", "prefix", "service", "service");
 
     /**
-     * Validates the parameters and returns the first error, if any. This method does not require a
-     * handler; use {@code hasHandler} to check for one.
+     * Validates the parameters and returns the first error, if any. This method does not require a handler; use
+     * {@code hasHandler} to check for one.
      */
     public Optional<String> validate() {
         return firstViolation(rules());
@@ -58,49 +48,37 @@ public record WatchDefinition(String type, ObjectNode parameters) {
     Stream<DefinitionValidator.Rule> rules() {
         Set<String> known = PARAMETERS.getOrDefault(type, Set.of());
         String required = REQUIRED.get(type);
-        List<String> invalid =
-                parameters
-                        .propertyStream()
-                        .map(Map.Entry::getKey)
-                        .filter(name -> !COMMON.contains(name) && !known.contains(name))
-                        .sorted()
-                        .toList();
+        List<String> invalid = parameters
+                .propertyStream()
+                .map(Map.Entry::getKey)
+                .filter(name -> !COMMON.contains(name) && !known.contains(name))
+                .sorted()
+                .toList();
         String handler = parameters.path("handler_type").asText("script");
         boolean isHttp = handler.equals("http");
         String url = parameters.path("http_handler_config").path("path").asText("");
         return Stream.of(
                 rule(type.isEmpty(), "Watch type must be specified"),
-                rule(
-                        type.equals("agent_service"),
-                        "The watch type agent_service is not available in this version"),
+                rule(type.equals("agent_service"), "The watch type agent_service is not available in this version"),
                 rule(!PARAMETERS.containsKey(type), "Unsupported watch type: " + type),
                 rule(
                         required != null && parameters.path(required).asText("").isEmpty(),
                         "Must specify a single " + required + " to watch"),
                 rule(
-                        type.equals("checks")
-                                && parameters.has("service")
-                                && parameters.has("state"),
+                        type.equals("checks") && parameters.has("service") && parameters.has("state"),
                         "Cannot specify service and state"),
                 rule(!invalid.isEmpty(), "Invalid parameters: [" + String.join(" ", invalid) + "]"),
                 rule(
                         riskDelay().isEmpty(),
                         "risk_delay must be a duration of zero or more, such as \"5m\", but is "
                                 + parameters.path("risk_delay")),
-                rule(
-                        parameters.has("args") && parameters.has("handler"),
-                        "Only one watch handler allowed"),
-                rule(
-                        !isHttp && !handler.equals("script"),
-                        "Handler type '" + handler + "' not recognized"),
+                rule(parameters.has("args") && parameters.has("handler"), "Only one watch handler allowed"),
+                rule(!isHttp && !handler.equals("script"), "Handler type '" + handler + "' not recognized"),
                 rule(isHttp && url.isEmpty(), "Requires 'path' to be set: " + URL_REQUIRED),
                 skipRule(isHttp && !url.matches("https?://[^/?#\\s]+([/?#].*)?"), URL_REQUIRED));
     }
 
-    /**
-     * Returns how long a risk must last before a health watch reports it, or empty if the value is
-     * invalid.
-     */
+    /** Returns how long a risk must last before a health watch reports it, or empty if the value is invalid. */
     public Optional<Duration> riskDelay() {
         try {
             return Optional.of(GoDuration.parse(parameters.path("risk_delay").asText("5m")))

@@ -36,11 +36,11 @@ import registry.server.Server;
 import registry.server.snapshot.RestoreUploader;
 
 /**
- * The one-time import of a Consul data directory: the node ID, the services and checks registered
- * through the API and, on a single server, the cluster state.
+ * The one-time import of a Consul data directory: the node ID, the services and checks registered through the API and,
+ * on a single server, the cluster state.
  *
- * <p>The import runs on the first start in the directory. A marker file exists while it is in
- * progress, so that it is repeated after a crash. The contents of Consul's files are not modified.
+ * <p>The import runs on the first start in the directory. A marker file exists while it is in progress, so that it is
+ * repeated after a crash. The contents of Consul's files are not modified.
  */
 public final class ConsulMigration {
     private static final Logger log = LoggerFactory.getLogger(ConsulMigration.class);
@@ -58,9 +58,9 @@ public final class ConsulMigration {
     }
 
     /**
-     * Creates the marker file {@code consul-import} if this is the agent's first start in a
-     * directory that contains Consul data. The returned migration imports data only if the marker
-     * file exists. Call this method before the database is created in the directory.
+     * Creates the marker file {@code consul-import} if this is the agent's first start in a directory that contains
+     * Consul data. The returned migration imports data only if the marker file exists. Call this method before the
+     * database is created in the directory.
      */
     public static ConsulMigration begin(Path dataDir) throws IOException {
         Path markerFile = dataDir.resolve(MARKER_FILE);
@@ -73,22 +73,19 @@ public final class ConsulMigration {
     /**
      * Returns a warning if an agent would ignore Consul's data in the directory. Changes nothing.
      *
-     * <p>The files do not show whether Consul or registry has the current data, because Consul may
-     * have been started by accident. The warning therefore leaves that decision to the operator.
+     * <p>The files do not show whether Consul or registry has the current data, because Consul may have been started by
+     * accident. The warning therefore leaves that decision to the operator.
      */
     public static Optional<String> importWarning(Path dataDir) throws IOException {
-        if (!hasOwnData(dataDir)
-                || !hasConsulData(dataDir)
-                || Files.exists(dataDir.resolve(MARKER_FILE))) {
+        if (!hasOwnData(dataDir) || !hasConsulData(dataDir) || Files.exists(dataDir.resolve(MARKER_FILE))) {
             return Optional.empty();
         }
-        return Optional.of(
-                ("Consul's data in %s will not be imported, because registry already has its own "
-                                + "data there. If this node has been migrated, that is correct: "
-                                + "change nothing, because Consul's data is outdated. Only if you "
-                                + "have returned to Consul since, complete the last step "
-                                + "of docs/guides/roll-back-to-consul.md before you migrate again")
-                        .formatted(dataDir));
+        return Optional.of(("Consul's data in %s will not be imported, because registry already has its own "
+                        + "data there. If this node has been migrated, that is correct: "
+                        + "change nothing, because Consul's data is outdated. Only if you "
+                        + "have returned to Consul since, complete the last step "
+                        + "of docs/guides/roll-back-to-consul.md before you migrate again")
+                .formatted(dataDir));
     }
 
     private static boolean hasOwnData(Path dataDir) {
@@ -100,8 +97,8 @@ public final class ConsulMigration {
     }
 
     /**
-     * Returns the configured node ID if there is one. If there is none and Consul's data is being
-     * imported, returns the ID from Consul's data directory. Returns empty if no valid ID is found.
+     * Returns the configured node ID if there is one. If there is none and Consul's data is being imported, returns the
+     * ID from Consul's data directory. Returns empty if no valid ID is found.
      */
     public Optional<String> nodeId(String configured) throws IOException {
         if (!configured.isEmpty()) {
@@ -117,16 +114,14 @@ public final class ConsulMigration {
     }
 
     /**
-     * Imports the registrations and the cluster state, if an import is pending. Must be called
-     * before the agent serves API requests. On a single server, blocks for up to a minute until the
-     * server becomes the leader.
+     * Imports the registrations and the cluster state, if an import is pending. Must be called before the agent serves
+     * API requests. On a single server, blocks for up to a minute until the server becomes the leader.
      *
      * @param server the local server, or null on a client agent
-     * @throws IOException if the state of a single Consul server cannot be read, or if no leader is
-     *     elected in time. The agent must then fail instead of starting with empty state.
+     * @throws IOException if the state of a single Consul server cannot be read, or if no leader is elected in time.
+     *     The agent must then fail instead of starting with empty state.
      */
-    public void complete(AgentConfig config, LocalStore store, @Nullable Server server)
-            throws IOException {
+    public void complete(AgentConfig config, LocalStore store, @Nullable Server server) throws IOException {
         if (!isPending) {
             return;
         }
@@ -135,9 +130,7 @@ public final class ConsulMigration {
             // Restrict access to the directory, because Consul's snapshots contain ACL tokens and
             // are world-readable.
             PrivateFiles.createDirectory(dataDir.resolve("raft"));
-            if (server != null
-                    && config.server().bootstrapExpect() == 1
-                    && awaitSoleLeadership(config, server)) {
+            if (server != null && config.server().bootstrapExpect() == 1 && awaitSoleLeadership(config, server)) {
                 importState(config, server);
             } else {
                 logManualImportSteps(server != null);
@@ -145,18 +138,15 @@ public final class ConsulMigration {
         }
         // Store the registrations last. After a failed import, Consul may run again and remove
         // some.
-        Registrations found =
-                registrations(
-                        ConsulAgentStateReader.read(dataDir, Instant.now()),
-                        config.checks().enableScripts());
+        Registrations found = registrations(
+                ConsulAgentStateReader.read(dataDir, Instant.now()),
+                config.checks().enableScripts());
         store.importDefinitions(found.services(), found.checks());
         log.info(
                 "imported registrations from Consul: services={} checks={}",
                 found.services().size(),
                 found.checks().size());
-        found.skipped()
-                .forEach(line ->
-                        log.warn("skipped Consul registration during import: reason=\"{}\"", line));
+        found.skipped().forEach(line -> log.warn("skipped Consul registration during import: reason=\"{}\"", line));
         Files.delete(markerFile);
         // If the marker survived a power failure, the next start would overwrite newer writes.
         DurableFiles.syncDirectory(dataDir);
@@ -173,22 +163,19 @@ public final class ConsulMigration {
      *
      * @param skipped the reason for each registration that was skipped
      */
-    record Registrations(
-            List<ServiceDefinition> services, List<CheckDefinition> checks, List<String> skipped) {}
+    record Registrations(List<ServiceDefinition> services, List<CheckDefinition> checks, List<String> skipped) {}
 
     /**
-     * Parses the registrations in Consul's files. Registrations that cannot be parsed are skipped.
-     * Script checks are also skipped unless {@code scriptsEnabled} is true.
+     * Parses the registrations in Consul's files. Registrations that cannot be parsed are skipped. Script checks are
+     * also skipped unless {@code scriptsEnabled} is true.
      *
      * @param scriptsEnabled whether script checks may be registered through the API
      */
     static Registrations registrations(ConsulAgentStateReader files, boolean scriptsEnabled) {
         List<String> skipped = new ArrayList<>(files.unreadable());
-        List<ServiceDefinition> services =
-                read(files.services(), ServiceDefinitionParser::service, skipped);
+        List<ServiceDefinition> services = read(files.services(), ServiceDefinitionParser::service, skipped);
         List<CheckDefinition> checks =
-                new ArrayList<>(
-                        read(files.checks(), in -> in.record(CheckDefinition.class), skipped));
+                new ArrayList<>(read(files.checks(), in -> in.record(CheckDefinition.class), skipped));
         checks.removeIf(check -> {
             boolean isSkipped = check.isScript() && !scriptsEnabled;
             if (isSkipped) {
@@ -204,15 +191,12 @@ public final class ConsulMigration {
         List<T> read = new ArrayList<>();
         for (ObjectNode body : bodies) {
             try {
-                read.add(
-                        RequestBodyDecoder.read(
-                                Json.write(body),
-                                in -> {
-                                    T definition = reader.apply(in);
-                                    // Later versions of Consul may write additional fields.
-                                    in.ignoreRest();
-                                    return definition;
-                                }));
+                read.add(RequestBodyDecoder.read(Json.write(body), in -> {
+                    T definition = reader.apply(in);
+                    // Later versions of Consul may write additional fields.
+                    in.ignoreRest();
+                    return definition;
+                }));
             } catch (ApiException e) {
                 skipped.add(body.path("ID").asText() + ": " + e.text());
             }
@@ -255,19 +239,15 @@ public final class ConsulMigration {
     }
 
     /**
-     * Waits for a leader and returns whether this server is the leader and the only Raft peer.
-     * Returns false if the server has joined an existing cluster, because the import must not
-     * overwrite that cluster's state.
+     * Waits for a leader and returns whether this server is the leader and the only Raft peer. Returns false if the
+     * server has joined an existing cluster, because the import must not overwrite that cluster's state.
      */
     private boolean awaitSoleLeadership(AgentConfig config, Server server) throws IOException {
-        String localAddress =
-                IpAddresses.withPort(config.addresses().advertise(), config.ports().server());
+        String localAddress = IpAddresses.withPort(
+                config.addresses().advertise(), config.ports().server());
         awaitLeader(
-                () ->
-                        server.consensus().isReadyLeader()
-                                || !server.leaderAddress()
-                                        .orElse(localAddress)
-                                        .equals(localAddress),
+                () -> server.consensus().isReadyLeader()
+                        || !server.leaderAddress().orElse(localAddress).equals(localAddress),
                 LEADER_WAIT_TIMEOUT);
         return server.consensus().isReadyLeader() && server.consensus().peers().size() == 1;
     }
@@ -275,8 +255,7 @@ public final class ConsulMigration {
     /**
      * Blocks until {@code hasLeader} is true.
      *
-     * @throws IOException on timeout. The marker file remains, so the next start repeats the
-     *     import.
+     * @throws IOException on timeout. The marker file remains, so the next start repeats the import.
      */
     void awaitLeader(BooleanSupplier hasLeader, Duration timeout) throws IOException {
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
@@ -286,10 +265,7 @@ public final class ConsulMigration {
                     throw new IOException(
                             ("failed to import Consul state from \"%s\": no leader was elected within %s; "
                                             + "restart the agent to try again, or move %s out of the data directory to start without Consul's cluster state")
-                                    .formatted(
-                                            dataDir,
-                                            GoDuration.format(timeout),
-                                            dataDir.resolve("raft")));
+                                    .formatted(dataDir, GoDuration.format(timeout), dataDir.resolve("raft")));
                 }
                 Thread.sleep(10);
             }
@@ -300,8 +276,8 @@ public final class ConsulMigration {
     }
 
     /**
-     * Logs that the cluster state was not imported and, on a server, how to import it manually. In
-     * a cluster of several servers, the operator has to find the server with the latest state.
+     * Logs that the cluster state was not imported and, on a server, how to import it manually. In a cluster of several
+     * servers, the operator has to find the server with the latest state.
      */
     private void logManualImportSteps(boolean isServer) {
         if (!isServer) {

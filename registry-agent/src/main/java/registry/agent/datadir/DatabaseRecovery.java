@@ -36,24 +36,24 @@ import registry.server.storage.NodeStore;
 import registry.server.storage.RowBackups;
 
 /**
- * The startup procedure that replaces a damaged database with a new one. The node keeps its node ID
- * and its registered services and checks.
+ * The startup procedure that replaces a damaged database with a new one. The node keeps its node ID and its registered
+ * services and checks.
  *
  * <ol>
- *   <li>Read the {@link RowBackups}, which are stored outside the database. They contain the node
- *       ID, the API registrations and, on a server, the cluster ID and whether it has peers.
- *   <li>If this is the cluster's only server, fail with instructions for the operator, because
- *       there is no replica to recover from.
- *   <li>Join gossip and retry a linearizable read until it succeeds. This proves that the same
- *       cluster has a quorum without this node, so discarding the local Raft log loses no committed
- *       write. The damaged database is not modified until then.
- *   <li>Build a new database from the backups in the {@code recovering} directory, and fsync it.
- *       Check results are marked as lost, so that TTL checks start as critical.
+ *   <li>Read the {@link RowBackups}, which are stored outside the database. They contain the node ID, the API
+ *       registrations and, on a server, the cluster ID and whether it has peers.
+ *   <li>If this is the cluster's only server, fail with instructions for the operator, because there is no replica to
+ *       recover from.
+ *   <li>Join gossip and retry a linearizable read until it succeeds. This proves that the same cluster has a quorum
+ *       without this node, so discarding the local Raft log loses no committed write. The damaged database is not
+ *       modified until then.
+ *   <li>Build a new database from the backups in the {@code recovering} directory, and fsync it. Check results are
+ *       marked as lost, so that TTL checks start as critical.
  *   <li>Move the damaged database aside and install the new one.
  * </ol>
  *
- * <p>A recovered server rejoins under a new Raft ID and is a non-voter until it has caught up. It
- * therefore cannot vote twice in one term, and it never bootstraps a new cluster.
+ * <p>A recovered server rejoins under a new Raft ID and is a non-voter until it has caught up. It therefore cannot vote
+ * twice in one term, and it never bootstraps a new cluster.
  */
 public final class DatabaseRecovery {
     private static final Logger log = LoggerFactory.getLogger(DatabaseRecovery.class);
@@ -68,31 +68,28 @@ public final class DatabaseRecovery {
     /**
      * Reads the row backups and verifies that recovery is possible.
      *
-     * @throws IOException if this is the cluster's only server. The message describes the damage
-     *     and how to restore a snapshot.
+     * @throws IOException if this is the cluster's only server. The message describes the damage and how to restore a
+     *     snapshot.
      */
-    public DatabaseRecovery(AgentConfig config, Path dataDir, DamagedDatabaseException damage)
-            throws IOException {
+    public DatabaseRecovery(AgentConfig config, Path dataDir, DamagedDatabaseException damage) throws IOException {
         this.config = config;
         this.dataDir = dataDir;
         this.backups = new RowBackups(dataDir).read();
         this.clusterId = RaftStorage.clusterId(backups);
         if (config.node().server() && isOnlyServer()) {
-            throw new IOException(
-                    ("the database is damaged: %s. It cannot be recovered automatically "
-                                    + "because this is the only server of its cluster; nothing was changed. "
-                                    + "%s")
-                            .formatted(damage.getMessage(), recoveryInstructions()));
+            throw new IOException(("the database is damaged: %s. It cannot be recovered automatically "
+                            + "because this is the only server of its cluster; nothing was changed. "
+                            + "%s")
+                    .formatted(damage.getMessage(), recoveryInstructions()));
         }
         log.error(
-                "the database is damaged and will be replaced once a leader is "
-                        + "reachable: reason=\"{}\"",
+                "the database is damaged and will be replaced once a leader is " + "reachable: reason=\"{}\"",
                 damage.getMessage());
     }
 
     /**
-     * Returns whether this is the cluster's only server. If the backups do not record this, the
-     * result is based on the agent's configuration.
+     * Returns whether this is the cluster's only server. If the backups do not record this, the result is based on the
+     * agent's configuration.
      */
     private boolean isOnlyServer() {
         boolean isConfiguredAsOnlyServer =
@@ -109,25 +106,19 @@ public final class DatabaseRecovery {
                     .newestFile(clusterId)
                     .ifPresent(snapshots::add);
         }
-        return "To start with an empty database, run \"mv %s %s\" and start the agent. "
-                        .formatted(dataDir, moved)
+        return "To start with an empty database, run \"mv %s %s\" and start the agent. ".formatted(dataDir, moved)
                 + snapshots.stream()
                         .max(Comparator.comparingLong(file -> file.toFile().lastModified()))
-                        .map(file ->
-                                file.startsWith(dataDir)
-                                        ? moved.resolve(dataDir.relativize(file))
-                                        : file)
+                        .map(file -> file.startsWith(dataDir) ? moved.resolve(dataDir.relativize(file)) : file)
                         .map(file ->
                                 "Then run \"registry snapshot restore %s\" to restore the newest snapshot. All writes after that snapshot are lost"
                                         .formatted(file))
-                        .orElse(
-                                "No snapshot was found; if you saved one elsewhere, load it with "
-                                        + "\"registry snapshot restore\"");
+                        .orElse("No snapshot was found; if you saved one elsewhere, load it with "
+                                + "\"registry snapshot restore\"");
     }
 
     /**
-     * Returns the node ID. In order of preference, this is the configured ID, the ID in the backups
-     * or a new random ID.
+     * Returns the node ID. In order of preference, this is the configured ID, the ID in the backups or a new random ID.
      */
     private String nodeId() {
         return config.node().id().isEmpty()
@@ -179,12 +170,10 @@ public final class DatabaseRecovery {
     }
 
     /**
-     * Blocks until this node's cluster has a leader. The cluster is identified by the cluster ID in
-     * the backups. If the backups contain no cluster ID, {@code ClusterBinding} selects the
-     * cluster, as it does on a client agent.
+     * Blocks until this node's cluster has a leader. The cluster is identified by the cluster ID in the backups. If the
+     * backups contain no cluster ID, {@code ClusterBinding} selects the cluster, as it does on a client agent.
      */
-    private void awaitLeader(
-            GossipMembership membership, String id, @Nullable TransportTls tls, Keyring keys)
+    private void awaitLeader(GossipMembership membership, String id, @Nullable TransportTls tls, Keyring keys)
             throws InterruptedException {
         if (clusterId.isPresent()) {
             try (var transport = new Transport(clusterId::get, tls, keys);
@@ -194,9 +183,7 @@ public final class DatabaseRecovery {
             return;
         }
         Path file = config.node().server() ? null : dataDir.resolve(ClusterBinding.FILE);
-        try (var binding =
-                        new ClusterBinding(
-                                file, membership, config.node().datacenter(), id, tls, keys);
+        try (var binding = new ClusterBinding(file, membership, config.node().datacenter(), id, tls, keys);
                 var servers = new RpcClient(membership, binding, id)) {
             awaitLeader(servers);
         }
@@ -205,17 +192,14 @@ public final class DatabaseRecovery {
     /** Blocks until a linearizable read succeeds, which requires a leader with a quorum. */
     private void awaitLeader(ServerClient servers) throws InterruptedException {
         var request =
-                ServerRequest.of(CatalogEndpoint.NODE, config.node().name())
-                        .with(Consistency.CONSISTENT);
+                ServerRequest.of(CatalogEndpoint.NODE, config.node().name()).with(Consistency.CONSISTENT);
         while (true) {
             try {
                 servers.call(request);
                 return;
             } catch (ApiException e) {
                 if (warningLimiter.allows(e.text())) {
-                    log.warn(
-                            "waiting for a leader before replacing the damaged database: error=\"{}\"",
-                            e.text());
+                    log.warn("waiting for a leader before replacing the damaged database: error=\"{}\"", e.text());
                 }
                 Thread.sleep(RETRY_DELAY);
             }

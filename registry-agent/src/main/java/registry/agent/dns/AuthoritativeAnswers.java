@@ -22,14 +22,13 @@ import registry.agent.config.AgentConfig;
 import registry.api.Node;
 
 /**
- * The authoritative DNS zone for one domain, which answers queries from the catalog. The behavior
- * follows Consul 1.9.8.
+ * The authoritative DNS zone for one domain, which answers queries from the catalog. The behavior follows Consul 1.9.8.
  *
  * @param datacenter the datacenter whose catalog is read, which may differ from this agent's
  * @param domain the domain in lowercase, without the trailing dot
  * @param name the domain as a DNS name
- * @param hostResolver a function that returns the CNAME and address records for a target that was
- *     registered with a host name, and an empty list for an IP address
+ * @param hostResolver a function that returns the CNAME and address records for a target that was registered with a
+ *     host name, and an empty list for an IP address
  */
 record AuthoritativeAnswers(
         AgentConfig config,
@@ -47,7 +46,12 @@ record AuthoritativeAnswers(
      *
      * @param parent the lookup whose CNAME or SRV record points to this name, or null for the client's question
      */
-    record Lookup(Name name, int type, ResponseTruncator sizeLimit, DnsPeer client, @Nullable Lookup parent) {
+    record Lookup(
+            Name name,
+            int type,
+            ResponseTruncator sizeLimit,
+            DnsPeer client,
+            @Nullable Lookup parent) {
         /** Returns the number of records that were followed to reach this name. */
         int depth() {
             return parent == null ? 0 : parent.depth() + 1;
@@ -97,10 +101,7 @@ record AuthoritativeAnswers(
         return response;
     }
 
-    /**
-     * Returns a NODATA response, which means that the name exists but has no records of the
-     * requested type.
-     */
+    /** Returns a NODATA response, which means that the name exists but has no records of the requested type. */
     ResponseBuilder noData() {
         var response = new ResponseBuilder();
         response.authority.add(soa());
@@ -109,26 +110,22 @@ record AuthoritativeAnswers(
 
     private ResponseBuilder answerName(Lookup lookup) {
         List<String> labels = DnsNames.labels(lookup.name());
-        List<String> prefixLabels =
-                QuestionName.withoutDcLabel(labels.subList(0, labels.size() - name.labels() + 1));
+        List<String> prefixLabels = QuestionName.withoutDcLabel(labels.subList(0, labels.size() - name.labels() + 1));
         String last = prefixLabels.isEmpty() ? "" : prefixLabels.getLast();
         if (last.equals(datacenter) || QuestionName.KEYWORDS.contains(last)) {
             return answerName(lookup, prefixLabels);
         }
-        if (!catalog.isDatacenter(last)
-                && !(QuestionName.endsWithDatacenter(prefixLabels) && catalog.discover(last))) {
+        if (!catalog.isDatacenter(last) && !(QuestionName.endsWithDatacenter(prefixLabels) && catalog.discover(last))) {
             return answerName(lookup, prefixLabels);
         }
-        return new AuthoritativeAnswers(
-                        config, last, domain, name, catalog.forDatacenter(last), hostResolver)
+        return new AuthoritativeAnswers(config, last, domain, name, catalog.forDatacenter(last), hostResolver)
                 .answerName(lookup, prefixLabels);
     }
 
     private ResponseBuilder answerName(Lookup lookup, List<String> prefixLabels) {
         return switch (QuestionName.of(prefixLabels, lookup.type(), datacenter)) {
             case QuestionName.OfNode(String node) -> answerNode(lookup, node);
-            case QuestionName.OfService(String service, String tag) ->
-                    answerService(lookup, service, tag);
+            case QuestionName.OfService(String service, String tag) -> answerService(lookup, service, tag);
             case QuestionName.OfQuery(String query) -> answerPreparedQuery(lookup, query);
             case QuestionName.OfAddress(String digits) -> answerAddress(lookup, digits);
             case QuestionName.Parent() -> noData();
@@ -141,8 +138,7 @@ record AuthoritativeAnswers(
         if (ip == null) {
             return nxDomain();
         }
-        Record record =
-                new RecordTarget(ip, null, null).record(lookup.name(), lookup.type(), nodeTtl());
+        Record record = new RecordTarget(ip, null, null).record(lookup.name(), lookup.type(), nodeTtl());
         if (record == null) {
             return noData();
         }
@@ -172,8 +168,7 @@ record AuthoritativeAnswers(
         }
         boolean asAnswer = type == Type.TXT || type == Type.ANY;
         if (asAnswer || config.dns().nodeMetaTxt()) {
-            List<Record> txtRecords =
-                    RecordTarget.txtRecords(lookup.name(), nodeTtl(), node.meta());
+            List<Record> txtRecords = RecordTarget.txtRecords(lookup.name(), nodeTtl(), node.meta());
             txtRecords.forEach(asAnswer ? response::add : response.additional::add);
         }
         return response;
@@ -188,12 +183,11 @@ record AuthoritativeAnswers(
     }
 
     /**
-     * Returns whether a DNS name that matches no instances may be the parent of a name that has
-     * instances. The response for such a name must be NODATA instead of NXDOMAIN.
+     * Returns whether a DNS name that matches no instances may be the parent of a name that has instances. The response
+     * for such a name must be NODATA instead of NXDOMAIN.
      *
-     * <p>There are two cases. {@code _tcp.service} is the parent of the RFC 2782 name {@code
-     * _web._tcp.service}. If an instance has the tag {@code a.b}, then {@code b.web.service} is the
-     * parent of {@code a.b.web.service}.
+     * <p>There are two cases. {@code _tcp.service} is the parent of the RFC 2782 name {@code _web._tcp.service}. If an
+     * instance has the tag {@code a.b}, then {@code b.web.service} is the parent of {@code a.b.web.service}.
      */
     private static boolean isParent(String service, String tag, List<DnsInstance> all) {
         return tag.isEmpty()
@@ -213,8 +207,7 @@ record AuthoritativeAnswers(
                 : answerInstances(lookup, all, false, found.ttl());
     }
 
-    private ResponseBuilder answerInstances(
-            Lookup lookup, DnsInstance[] chosen, boolean shuffle, long ttl) {
+    private ResponseBuilder answerInstances(Lookup lookup, DnsInstance[] chosen, boolean shuffle, long ttl) {
         if (chosen.length == 0) {
             return nxDomain();
         }
@@ -242,10 +235,9 @@ record AuthoritativeAnswers(
                 firstHost = firstHost == null ? instance.target() : firstHost;
                 continue;
             }
-            Record record =
-                    type == Type.SRV
-                            ? srvRecord(lookup.name(), ttl, instance)
-                            : instance.target().record(lookup.name(), type, ttl);
+            Record record = type == Type.SRV
+                    ? srvRecord(lookup.name(), ttl, instance)
+                    : instance.target().record(lookup.name(), type, ttl);
             if (record == null || !seen.add(duplicateKey(type, instance))) {
                 continue;
             }
@@ -294,7 +286,8 @@ record AuthoritativeAnswers(
     }
 
     private static Record srvRecord(Name name, long ttl, DnsInstance instance) {
-        return new SRVRecord(name, DClass.IN, ttl, SRV_PRIORITY, instance.weight(), instance.port(), instance.targetName()) {
+        return new SRVRecord(
+                name, DClass.IN, ttl, SRV_PRIORITY, instance.weight(), instance.port(), instance.targetName()) {
             // RFC 2782 forbids compressing the target, but the names of the additional records may point to it.
             @Override
             protected void rrToWire(DNSOutput out, @Nullable Compression names, boolean canonical) {
@@ -328,12 +321,11 @@ record AuthoritativeAnswers(
         return Arrays.stream(filterInstances(servers, ""))
                 .filter(server -> server.target().ip() != null)
                 .limit(MAX_NAME_SERVERS)
-                .map(server ->
-                        new ResponseBuilder.Group(
-                                new NSRecord(name, DClass.IN, nodeTtl(), server.targetName()),
-                                server.extras().stream()
-                                        .filter(extra -> extra.getType() != Type.TXT)
-                                        .toList()))
+                .map(server -> new ResponseBuilder.Group(
+                        new NSRecord(name, DClass.IN, nodeTtl(), server.targetName()),
+                        server.extras().stream()
+                                .filter(extra -> extra.getType() != Type.TXT)
+                                .toList()))
                 .toList();
     }
 

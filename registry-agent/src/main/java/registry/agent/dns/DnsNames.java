@@ -12,10 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Name;
 import registry.common.net.IpAddresses;
 
-/**
- * Conversions between strings and DNS names. Labels are treated as raw bytes, without escape
- * sequences.
- */
+/** Conversions between strings and DNS names. Labels are treated as raw bytes, without escape sequences. */
 final class DnsNames {
     private static final int MAX_LABEL_BYTES = 63;
     private static final int HEX_V4 = 8;
@@ -24,9 +21,8 @@ final class DnsNames {
     private DnsNames() {}
 
     /**
-     * Joins the parts into an absolute name. Returns null if a label is empty or too long, or if
-     * the name exceeds 255 bytes. This can happen in normal operation, because node names do not
-     * have to be valid DNS names.
+     * Joins the parts into an absolute name. Returns null if a label is empty or too long, or if the name exceeds 255
+     * bytes. This can happen in normal operation, because node names do not have to be valid DNS names.
      */
     static @Nullable Name of(String... parts) {
         var wire = new ByteArrayOutputStream();
@@ -67,9 +63,8 @@ final class DnsNames {
         var labels = new ArrayList<String>(name.labels());
         for (int i = 0; i < name.labels() - 1; i++) {
             byte[] lengthPrefixed = name.getLabel(i);
-            labels.add(
-                    new String(lengthPrefixed, 1, lengthPrefixed.length - 1, StandardCharsets.UTF_8)
-                            .toLowerCase(Locale.ROOT));
+            labels.add(new String(lengthPrefixed, 1, lengthPrefixed.length - 1, StandardCharsets.UTF_8)
+                    .toLowerCase(Locale.ROOT));
         }
         return labels;
     }
@@ -78,9 +73,7 @@ final class DnsNames {
         return HexFormat.of().formatHex(address);
     }
 
-    /**
-     * Decodes an IP address from 8 or 32 hexadecimal digits, or returns null for any other string.
-     */
+    /** Decodes an IP address from 8 or 32 hexadecimal digits, or returns null for any other string. */
     static byte @Nullable [] unhex(String digits) {
         if (digits.length() != HEX_V4 && digits.length() != HEX_V6) {
             return null;
@@ -104,8 +97,8 @@ final class DnsNames {
         }
 
         /**
-         * Returns whether this reverse lookup name refers to the given IP address, or to a network
-         * that contains the address.
+         * Returns whether this reverse lookup name refers to the given IP address, or to a network that contains the
+         * address.
          *
          * @param address the IP address in hexadecimal
          */
@@ -137,10 +130,7 @@ final class DnsNames {
         return digits.length() > length ? null : new Reverse(digits.toString(), length);
     }
 
-    /**
-     * Parses an IP address without a DNS lookup, or returns null if the string is not an IP
-     * address.
-     */
+    /** Parses an IP address without a DNS lookup, or returns null if the string is not an IP address. */
     static byte @Nullable [] address(String text) {
         return IpAddresses.isIp(text) ? InetAddress.ofLiteral(text).getAddress() : null;
     }

@@ -13,11 +13,11 @@ import org.xbill.DNS.Type;
 import org.xbill.DNS.WireParseException;
 
 /**
- * A DNS message in wire format (RFC 1035, section 4.1), of which only the header, the first
- * question and the OPT record are decoded.
+ * A DNS message in wire format (RFC 1035, section 4.1), of which only the header, the first question and the OPT record
+ * are decoded.
  *
- * <p>The other records are skipped, and relayed as bytes. dnsjava can spend seconds on the
- * compression pointers in one HIP record, and megabytes on the bitmap of one NSEC record.
+ * <p>The other records are skipped, and relayed as bytes. dnsjava can spend seconds on the compression pointers in one
+ * HIP record, and megabytes on the bitmap of one NSEC record.
  */
 final class DnsPacket {
     private static final int ID_AND_FLAGS_BYTES = 4;
@@ -37,8 +37,8 @@ final class DnsPacket {
     /**
      * Parses a message in linear time. The caller must not modify the array afterward.
      *
-     * @throws IOException if the message has no question or is malformed. With the TC flag, it may
-     *     end anywhere after the first question.
+     * @throws IOException if the message has no question or is malformed. With the TC flag, it may end anywhere after
+     *     the first question.
      */
     DnsPacket(byte[] bytes) throws IOException {
         this.bytes = bytes;
@@ -136,9 +136,8 @@ final class DnsPacket {
     }
 
     /**
-     * Returns this response with the RA flag, and with the ID and letter case of a query that has
-     * the same question. A response that exceeds {@code maxBytes} is reduced to its {@link
-     * #summary} and gets the TC flag.
+     * Returns this response with the RA flag, and with the ID and letter case of a query that has the same question. A
+     * response that exceeds {@code maxBytes} is reduced to its {@link #summary} and gets the TC flag.
      */
     byte[] responseTo(Message query, int maxBytes) {
         boolean fits = length <= maxBytes;

@@ -10,9 +10,8 @@ import java.net.InetAddress;
  */
 record DnsPeer(InetAddress address, InetAddress local) {
     /**
-     * Returns whether the client is on this host or in a private network. An attacker who spoofs
-     * such an address cannot use the agent to flood a public host (an amplification attack),
-     * because the response goes to the private address.
+     * Returns whether the client is on this host or in a private network. An attacker who spoofs such an address cannot
+     * use the agent to flood a public host (an amplification attack), because the response goes to the private address.
      */
     boolean isPrivate() {
         if (address.isLoopbackAddress()

@@ -28,9 +28,8 @@ import registry.rpc.ServerClient;
 
 /**
  * The transport-independent DNS query handler. Names in the configured domains are answered by
- * {@link AuthoritativeAnswers}. Reverse lookups are answered from the catalog if possible. All
- * other queries are forwarded to the recursors, if any are configured. The behavior follows Consul
- * 1.9.8.
+ * {@link AuthoritativeAnswers}. Reverse lookups are answered from the catalog if possible. All other queries are
+ * forwarded to the recursors, if any are configured. The behavior follows Consul 1.9.8.
  */
 final class DnsQueryHandler {
     private static final Logger log = LoggerFactory.getLogger(DnsQueryHandler.class);
@@ -53,34 +52,27 @@ final class DnsQueryHandler {
      *     {@link WouldBlockException} instead.
      */
     DnsQueryHandler(
-            AgentConfig config,
-            ServerClient serverClient,
-            Metrics metrics,
-            AgentCache responses,
-            boolean mayBlock) {
+            AgentConfig config, ServerClient serverClient, Metrics metrics, AgentCache responses, boolean mayBlock) {
         this.config = config.dns();
         this.mayBlock = mayBlock;
         domainQueries = metrics.sample("dns.domain_query");
         ptrQueries = metrics.sample("dns.ptr_query");
         catalog = new DnsCatalogCache(serverClient, config, responses, mayBlock);
-        recursors =
-                new Recursors(
-                        this.config.recursion().servers(),
-                        this.config.recursion().randomOrder(),
-                        this.config.recursion().timeout());
-        zones =
-                Stream.of(this.config.domain(), this.config.altDomain())
-                        .distinct()
-                        .filter(domain -> !domain.isEmpty())
-                        .map(domain ->
-                                new AuthoritativeAnswers(
-                                        config,
-                                        config.node().datacenter(),
-                                        domain,
-                                        DnsNames.ofValid(domain),
-                                        catalog,
-                                        this::resolveHost))
-                        .toList();
+        recursors = new Recursors(
+                this.config.recursion().servers(),
+                this.config.recursion().randomOrder(),
+                this.config.recursion().timeout());
+        zones = Stream.of(this.config.domain(), this.config.altDomain())
+                .distinct()
+                .filter(domain -> !domain.isEmpty())
+                .map(domain -> new AuthoritativeAnswers(
+                        config,
+                        config.node().datacenter(),
+                        domain,
+                        DnsNames.ofValid(domain),
+                        catalog,
+                        this::resolveHost))
+                .toList();
     }
 
     Dns config() {
@@ -88,8 +80,8 @@ final class DnsQueryHandler {
     }
 
     /**
-     * Returns the response in wire format. Returns null if the packet is malformed, has too many
-     * records, has no question, or is itself a response.
+     * Returns the response in wire format. Returns null if the packet is malformed, has too many records, has no
+     * question, or is itself a response.
      *
      * @param tcp true if the query arrived over TCP, false for UDP
      * @throws WouldBlockException if this handler must not block and cannot answer from memory
@@ -107,10 +99,9 @@ final class DnsQueryHandler {
         if (query.getHeader().getFlag(Flags.QR) || parsed.recordCount() > MAX_QUERY_RECORDS) {
             return null;
         }
-        ResponseTruncator sizeLimit =
-                tcp
-                        ? ResponseTruncator.tcp(question.getType())
-                        : ResponseTruncator.udp(query, packet.length, client, config);
+        ResponseTruncator sizeLimit = tcp
+                ? ResponseTruncator.tcp(question.getType())
+                : ResponseTruncator.udp(query, packet.length, client, config);
         if (query.getHeader().getOpcode() != Opcode.QUERY || parsed.questionCount() != 1) {
             return sizeLimit.encode(query, new ResponseBuilder(Rcode.NOTIMP, false), config);
         }
@@ -119,9 +110,8 @@ final class DnsQueryHandler {
             if (zone == null) {
                 return answerOutsideZones(parsed, question, tcp, sizeLimit, client);
             }
-            var lookup =
-                    new AuthoritativeAnswers.Lookup(
-                            question.getName(), question.getType(), sizeLimit, client, /* parent= */ null);
+            var lookup = new AuthoritativeAnswers.Lookup(
+                    question.getName(), question.getType(), sizeLimit, client, /* parent= */ null);
             byte[] answer = sizeLimit.encode(query, zone.answer(lookup), config);
             domainQueries.measureSince(startNanos);
             return answer;
@@ -131,22 +121,18 @@ final class DnsQueryHandler {
     }
 
     private static ResponseBuilder catalogFailure(Record question, ApiException e) {
-        log.debug(
-                "failed to read catalog for DNS query: name={} error=\"{}\"",
-                question.getName(),
-                e.text());
+        log.debug("failed to read catalog for DNS query: name={} error=\"{}\"", question.getName(), e.text());
         return new ResponseBuilder(Rcode.SERVFAIL, false);
     }
 
     /**
-     * Returns the SERVFAIL response for a query that caused an unexpected exception, or null if the
-     * query cannot be parsed.
+     * Returns the SERVFAIL response for a query that caused an unexpected exception, or null if the query cannot be
+     * parsed.
      */
     byte @Nullable [] serverFailure(byte[] packet) {
         try {
             var failed = new ResponseBuilder(Rcode.SERVFAIL, false);
-            return ResponseTruncator.tcp(Type.A)
-                    .encode(new DnsPacket(packet).summary(), failed, config);
+            return ResponseTruncator.tcp(Type.A).encode(new DnsPacket(packet).summary(), failed, config);
         } catch (IOException | RuntimeException e) {
             return null;
         }
@@ -161,11 +147,7 @@ final class DnsQueryHandler {
     }
 
     private byte[] answerOutsideZones(
-            DnsPacket packet,
-            Record question,
-            boolean tcp,
-            ResponseTruncator sizeLimit,
-            DnsPeer client) {
+            DnsPacket packet, Record question, boolean tcp, ResponseTruncator sizeLimit, DnsPeer client) {
         Message query = packet.summary();
         DnsNames.Reverse reverse = DnsNames.reverse(DnsNames.labels(question.getName()));
         ResponseBuilder localResponse;
@@ -180,26 +162,23 @@ final class DnsQueryHandler {
         }
         if (recursors.isConfigured()) {
             DnsPacket answer = forward(packet, tcp, client);
-            if (answer != null
-                    && (localResponse == null || answer.summary().getRcode() != Rcode.NXDOMAIN)) {
+            if (answer != null && (localResponse == null || answer.summary().getRcode() != Rcode.NXDOMAIN)) {
                 return answer.responseTo(query, sizeLimit.maxBytes());
             }
         }
         if (localResponse == null) {
-            localResponse =
-                    recursors.isConfigured()
-                            ? new ResponseBuilder(Rcode.SERVFAIL, false)
-                            : reverse == null
-                                    ? new ResponseBuilder(Rcode.REFUSED, false)
-                                    : zones.getFirst().nxDomain();
+            localResponse = recursors.isConfigured()
+                    ? new ResponseBuilder(Rcode.SERVFAIL, false)
+                    : reverse == null
+                            ? new ResponseBuilder(Rcode.REFUSED, false)
+                            : zones.getFirst().nxDomain();
         }
         return sizeLimit.encode(query, localResponse, config);
     }
 
     /**
-     * Answers a reverse lookup with the name of a node or service. Returns null if no address
-     * matches. Returns NODATA if the name is only an address prefix, or if the query type is
-     * neither PTR nor ANY.
+     * Answers a reverse lookup with the name of a node or service. Returns null if no address matches. Returns NODATA
+     * if the name is only an address prefix, or if the query type is neither PTR nor ANY.
      */
     private @Nullable ResponseBuilder answerReverse(Record question, DnsNames.Reverse reverse) {
         long startNanos = System.nanoTime();
@@ -220,25 +199,20 @@ final class DnsQueryHandler {
             return zones.getFirst().noData();
         }
         var response = new ResponseBuilder();
-        response.add(
-                new PTRRecord(
-                        question.getName(), DClass.IN, config.ttls().node().toSeconds(), target));
+        response.add(new PTRRecord(
+                question.getName(), DClass.IN, config.ttls().node().toSeconds(), target));
         return response;
     }
 
-    private @Nullable Name findPtrTarget(
-            Map<String, String> byAddress, DnsNames.Reverse reverse, String keyword) {
-        String name =
-                reverse.isComplete()
-                        ? byAddress.get(reverse.digits())
-                        : byAddress.keySet().stream()
-                                .filter(reverse::covers)
-                                .findAny()
-                                .map(byAddress::get)
-                                .orElse(null);
-        return name == null
-                ? null
-                : DnsNames.of(name, keyword, zones.getFirst().datacenterSuffix());
+    private @Nullable Name findPtrTarget(Map<String, String> byAddress, DnsNames.Reverse reverse, String keyword) {
+        String name = reverse.isComplete()
+                ? byAddress.get(reverse.digits())
+                : byAddress.keySet().stream()
+                        .filter(reverse::covers)
+                        .findAny()
+                        .map(byAddress::get)
+                        .orElse(null);
+        return name == null ? null : DnsNames.of(name, keyword, zones.getFirst().datacenterSuffix());
     }
 
     /**
@@ -248,13 +222,17 @@ final class DnsQueryHandler {
      */
     private List<Record> resolveHost(RecordTarget target, AuthoritativeAnswers.Lookup lookup) {
         Name host = target.host();
-        if (host == null || lookup.type() == Type.CNAME || lookup.depth() >= MAX_CNAME_DEPTH || lookup.isInChain(host)) {
+        if (host == null
+                || lookup.type() == Type.CNAME
+                || lookup.depth() >= MAX_CNAME_DEPTH
+                || lookup.isInChain(host)) {
             return List.of();
         }
         int type = lookup.type() == Type.SRV || lookup.type() == Type.TXT ? Type.ANY : lookup.type();
         AuthoritativeAnswers zone = zoneOf(host);
         if (zone != null) {
-            var next = new AuthoritativeAnswers.Lookup(host, type, ResponseTruncator.tcp(type), lookup.client(), lookup);
+            var next =
+                    new AuthoritativeAnswers.Lookup(host, type, ResponseTruncator.tcp(type), lookup.client(), lookup);
             try {
                 return zone.answer(next).groups.stream()
                         .map(ResponseBuilder.Group::answer)

@@ -38,10 +38,9 @@ import registry.rpc.ServerClient;
 import registry.rpc.TokenContext;
 
 /**
- * The DNS server, which listens for UDP and TCP on the configured addresses. One thread per address
- * receives UDP queries and answers them from memory. A UDP query that must wait for a server or a
- * recursor is handed to a virtual thread, or dropped if too many queries are already waiting. Each
- * TCP connection is served by its own virtual thread.
+ * The DNS server, which listens for UDP and TCP on the configured addresses. One thread per address receives UDP
+ * queries and answers them from memory. A UDP query that must wait for a server or a recursor is handed to a virtual
+ * thread, or dropped if too many queries are already waiting. Each TCP connection is served by its own virtual thread.
  */
 public final class DnsServer implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(DnsServer.class);
@@ -67,11 +66,8 @@ public final class DnsServer implements AutoCloseable {
     private volatile DnsQueryHandler nonBlockingHandler;
     private final ExecutorService virtualThreads = Executors.newVirtualThreadPerTaskExecutor();
     private final ClientQuota waitingQueries = MemoryBudget.AUXILIARY.newQuota();
-    private final ConnectionLimiter<TcpConnection> connections =
-            MemoryBudget.AUXILIARY.newLimiter(
-                    Math.min(MAX_CONNECTIONS, FileDescriptorLimit.share(1)),
-                    Integer.MAX_VALUE,
-                    TcpConnection::abort);
+    private final ConnectionLimiter<TcpConnection> connections = MemoryBudget.AUXILIARY.newLimiter(
+            Math.min(MAX_CONNECTIONS, FileDescriptorLimit.share(1)), Integer.MAX_VALUE, TcpConnection::abort);
 
     private record TcpConnection(Socket socket, Cancellation cancellation) {
         /** Closes the socket and ends the wait of its query, which no budget covers any more. */
@@ -82,8 +78,8 @@ public final class DnsServer implements AutoCloseable {
     }
 
     /**
-     * The permits for answering TCP queries from memory. There is one permit for every two CPUs, so
-     * that TCP queries cannot occupy all CPUs.
+     * The permits for answering TCP queries from memory. There is one permit for every two CPUs, so that TCP queries
+     * cannot occupy all CPUs.
      */
     private final Semaphore cpuPermits =
             new Semaphore(Math.max(1, Runtime.getRuntime().availableProcessors() / 2), true);
@@ -95,14 +91,9 @@ public final class DnsServer implements AutoCloseable {
     /**
      * Creates the server without starting it.
      *
-     * @param token supplies the ACL token for each query, or an empty string for the anonymous
-     *     token
+     * @param token supplies the ACL token for each query, or an empty string for the anonymous token
      */
-    public DnsServer(
-            AgentConfig config,
-            ServerClient serverClient,
-            Supplier<String> token,
-            Metrics metrics) {
+    public DnsServer(AgentConfig config, ServerClient serverClient, Supplier<String> token, Metrics metrics) {
         this.token = token;
         this.config = config;
         this.serverClient = serverClient;
@@ -135,8 +126,8 @@ public final class DnsServer implements AutoCloseable {
             return;
         }
         for (String address : config.dns().addresses()) {
-            var bindAddress =
-                    new InetSocketAddress(InetAddress.ofLiteral(address), config.ports().dns());
+            var bindAddress = new InetSocketAddress(
+                    InetAddress.ofLiteral(address), config.ports().dns());
             listen(bindAddress);
         }
     }
@@ -161,14 +152,9 @@ public final class DnsServer implements AutoCloseable {
         virtualThreads.execute(() -> accept(serverSocket));
     }
 
-    private static IOException listenError(
-            String protocol, InetSocketAddress bindAddress, IOException e) {
+    private static IOException listenError(String protocol, InetSocketAddress bindAddress, IOException e) {
         return new ListenException(
-                "ports.dns",
-                protocol,
-                bindAddress.getAddress().getHostAddress(),
-                bindAddress.getPort(),
-                e);
+                "ports.dns", protocol, bindAddress.getAddress().getHostAddress(), bindAddress.getPort(), e);
     }
 
     private void receive(UdpSockets sockets) {
@@ -187,16 +173,13 @@ public final class DnsServer implements AutoCloseable {
         var dnsClient = new DnsPeer(question.client().getAddress(), question.local());
         byte[] answer;
         try {
-            answer =
-                    TokenContext.as(
-                            token.get(), () -> handler.answer(question.packet(), false, dnsClient));
+            answer = TokenContext.as(token.get(), () -> handler.answer(question.packet(), false, dnsClient));
         } catch (WouldBlockException e) {
             // A UDP source address can be forged, so the shares are by kind of query instead. An
             // unresponsive recursor then cannot block catalog queries.
-            ClientQuota.Permit permit =
-                    waitingQueries.tryAcquire(
-                            e == WouldBlockException.SLOW_QUERY ? "slow" : "catalog",
-                            THREAD_BYTES + (long) BYTES_PER_PACKET_BYTE * question.packet().length);
+            ClientQuota.Permit permit = waitingQueries.tryAcquire(
+                    e == WouldBlockException.SLOW_QUERY ? "slow" : "catalog",
+                    THREAD_BYTES + (long) BYTES_PER_PACKET_BYTE * question.packet().length);
             if (permit != null) {
                 virtualThreads.execute(() -> {
                     try (permit) {
@@ -262,8 +245,7 @@ public final class DnsServer implements AutoCloseable {
                 System.arraycopy(answer, 0, framed, 2, answer.length);
                 connections.charge(socket.getInetAddress(), connection, 2L * framed.length);
                 out.write(framed);
-                connections.charge(
-                        socket.getInetAddress(), connection, -queryBytes - 2L * framed.length);
+                connections.charge(socket.getInetAddress(), connection, -queryBytes - 2L * framed.length);
             }
         } catch (EOFException e) {
             // The client has closed the connection.

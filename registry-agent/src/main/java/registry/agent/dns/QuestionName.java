@@ -4,10 +4,7 @@ import java.util.List;
 import java.util.Set;
 import org.xbill.DNS.Type;
 
-/**
- * The result of parsing a query name in the Consul domain. It identifies the type of lookup and
- * what to look up.
- */
+/** The result of parsing a query name in the Consul domain. It identifies the type of lookup and what to look up. */
 sealed interface QuestionName {
     /** A node lookup. The node name may contain dots. */
     record OfNode(String node) implements QuestionName {}
@@ -26,9 +23,9 @@ sealed interface QuestionName {
     record OfAddress(String digits) implements QuestionName {}
 
     /**
-     * An empty non-terminal: a name that has no records but has names below it. The response must
-     * not be NXDOMAIN. Otherwise, resolvers that use QNAME minimization (RFC 9156) would conclude
-     * that the names below it do not exist either.
+     * An empty non-terminal: a name that has no records but has names below it. The response must not be NXDOMAIN.
+     * Otherwise, resolvers that use QNAME minimization (RFC 9156) would conclude that the names below it do not exist
+     * either.
      */
     record Parent() implements QuestionName {}
 
@@ -39,21 +36,17 @@ sealed interface QuestionName {
     Nonexistent NONEXISTENT = new Nonexistent();
 
     /**
-     * The subset of {@code KEYWORDS} that this agent serves. The remaining keywords require a
-     * service mesh, which is not supported.
+     * The subset of {@code KEYWORDS} that this agent serves. The remaining keywords require a service mesh, which is
+     * not supported.
      */
     Set<String> SUPPORTED_KEYWORDS = Set.of("node", "service", "query", "addr");
 
-    /**
-     * The labels that select the type of lookup. Only a datacenter may appear between a keyword and
-     * the domain.
-     */
-    Set<String> KEYWORDS =
-            Set.of("node", "service", "query", "addr", "connect", "ingress", "virtual");
+    /** The labels that select the type of lookup. Only a datacenter may appear between a keyword and the domain. */
+    Set<String> KEYWORDS = Set.of("node", "service", "query", "addr", "connect", "ingress", "virtual");
 
     /**
-     * Converts the suffix {@code DATACENTER.dc} of Consul 1.13 to {@code DATACENTER}. A {@code dc}
-     * in the position of the datacenter is kept, because it is the name of a datacenter.
+     * Converts the suffix {@code DATACENTER.dc} of Consul 1.13 to {@code DATACENTER}. A {@code dc} in the position of
+     * the datacenter is kept, because it is the name of a datacenter.
      */
     static List<String> withoutDcLabel(List<String> labels) {
         if (labels.isEmpty() || !labels.getLast().equals("dc")) {
@@ -63,8 +56,8 @@ sealed interface QuestionName {
     }
 
     /**
-     * Returns whether the last label is in the position of a datacenter: after a keyword, or after
-     * the short SRV form {@code _service._tag}.
+     * Returns whether the last label is in the position of a datacenter: after a keyword, or after the short SRV form
+     * {@code _service._tag}.
      */
     static boolean endsWithDatacenter(List<String> labels) {
         if (labels.size() < 2) {
@@ -79,8 +72,8 @@ sealed interface QuestionName {
      * Parses a query name.
      *
      * @param labels the labels that precede the domain, in lowercase
-     * @param datacenter the datacenter that is being queried. A name that specifies a different
-     *     datacenter is parsed as nonexistent.
+     * @param datacenter the datacenter that is being queried. A name that specifies a different datacenter is parsed as
+     *     nonexistent.
      */
     static QuestionName of(List<String> labels, int type, String datacenter) {
         int keyword = labels.size() - 1;
@@ -107,12 +100,11 @@ sealed interface QuestionName {
     }
 
     /**
-     * Parses a name that contains none of the {@code KEYWORDS}. Three such names are valid: the
-     * domain itself, the short SRV form {@code _service._tag}, and its parent name {@code _tag}.
-     * Each of them may also specify a datacenter.
+     * Parses a name that contains none of the {@code KEYWORDS}. Three such names are valid: the domain itself, the
+     * short SRV form {@code _service._tag}, and its parent name {@code _tag}. Each of them may also specify a
+     * datacenter.
      */
-    private static QuestionName parseWithoutKeyword(
-            List<String> labels, int type, String datacenter) {
+    private static QuestionName parseWithoutKeyword(List<String> labels, int type, String datacenter) {
         int subject = 0;
         while (subject < labels.size() && labels.get(subject).startsWith("_")) {
             subject++;
@@ -132,13 +124,11 @@ sealed interface QuestionName {
             String tag = subject.get(1).substring(1);
             return new OfService(subject.getFirst().substring(1), tag.equals("tcp") ? "" : tag);
         }
-        return new OfService(
-                subject.getLast(), String.join(".", subject.subList(0, subject.size() - 1)));
+        return new OfService(subject.getLast(), String.join(".", subject.subList(0, subject.size() - 1)));
     }
 
     private static QuestionName query(List<String> subject) {
-        return new OfQuery(
-                isRfc2782(subject) ? subject.getFirst().substring(1) : String.join(".", subject));
+        return new OfQuery(isRfc2782(subject) ? subject.getFirst().substring(1) : String.join(".", subject));
     }
 
     private static boolean isRfc2782(List<String> subject) {

@@ -24,22 +24,24 @@ import org.xbill.DNS.Type;
  */
 // Array components are safe here, because equals() is never called on this record.
 @SuppressWarnings("ArrayRecordComponent")
-record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Name host) {
+record RecordTarget(
+        byte @Nullable [] ip,
+        byte @Nullable [] other,
+        @Nullable Name host) {
     private static final int IPV4_BYTES = 4;
     private static final int MAX_TXT_STRING_BYTES = 255;
     private static final String VALUE_ONLY_PREFIX = "rfc1035-";
 
     /**
-     * Creates a target from the address of a node or service. Returns null if the address is
-     * neither an IP address nor a valid host name.
+     * Creates a target from the address of a node or service. Returns null if the address is neither an IP address nor
+     * a valid host name.
      *
-     * @param tagged the tagged addresses, or null. If {@code address} is IPv4, the {@code lan_ipv6}
-     *     or {@code wan_ipv6} entry supplies the target's IPv6 address. If it is IPv6, the {@code
-     *     lan_ipv4} or {@code wan_ipv4} entry supplies the IPv4 address.
+     * @param tagged the tagged addresses, or null. If {@code address} is IPv4, the {@code lan_ipv6} or {@code wan_ipv6}
+     *     entry supplies the target's IPv6 address. If it is IPv6, the {@code lan_ipv4} or {@code wan_ipv4} entry
+     *     supplies the IPv4 address.
      * @param prefersWan whether the WAN entry takes precedence over the LAN entry
      */
-    static @Nullable RecordTarget of(
-            String address, @Nullable Map<String, String> tagged, boolean prefersWan) {
+    static @Nullable RecordTarget of(String address, @Nullable Map<String, String> tagged, boolean prefersWan) {
         byte[] ip = DnsNames.address(address);
         if (ip != null) {
             String family = ip.length == IPV4_BYTES ? "_ipv6" : "_ipv4";
@@ -65,11 +67,12 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
     }
 
     /**
-     * Returns a CNAME record if this target is a host name, and otherwise an A or AAAA record.
-     * Returns null if the target has neither a host name nor an IP address that matches the query
-     * type. As in Consul, a TXT query also gets an address record.
+     * Returns a CNAME record if this target is a host name, and otherwise an A or AAAA record. Returns null if the
+     * target has neither a host name nor an IP address that matches the query type. As in Consul, a TXT query also gets
+     * an address record.
      */
-    @Nullable Record record(Name name, int type, long ttl) {
+    @Nullable
+    Record record(Name name, int type, long ttl) {
         if (ip == null) {
             return host == null ? null : new CNAMERecord(name, DClass.IN, ttl, host);
         }
@@ -84,8 +87,8 @@ record RecordTarget(byte @Nullable [] ip, byte @Nullable [] other, @Nullable Nam
     }
 
     /**
-     * Encodes node metadata as TXT records in the {@code key=value} format of RFC 1464. If a key
-     * starts with {@code rfc1035-}, the record contains only the value.
+     * Encodes node metadata as TXT records in the {@code key=value} format of RFC 1464. If a key starts with
+     * {@code rfc1035-}, the record contains only the value.
      */
     static List<Record> txtRecords(Name name, long ttl, @Nullable SortedMap<String, String> meta) {
         if (meta == null) {

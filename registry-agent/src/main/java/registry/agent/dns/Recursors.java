@@ -30,16 +30,13 @@ import org.xbill.DNS.Record;
 import registry.common.limit.ConnectionLimiter;
 import registry.common.os.FileDescriptorLimit;
 
-/**
- * The client that forwards queries for names outside the Consul domain to the configured upstream
- * DNS servers.
- */
+/** The client that forwards queries for names outside the Consul domain to the configured upstream DNS servers. */
 final class Recursors {
     private static final Logger log = LoggerFactory.getLogger(Recursors.class);
 
     /**
-     * The maximum number of pending queries. The limit prevents an unresponsive recursor from
-     * exhausting the resources that catalog queries need.
+     * The maximum number of pending queries. The limit prevents an unresponsive recursor from exhausting the resources
+     * that catalog queries need.
      */
     private static final int MAX_PENDING_QUERIES = Math.min(512, FileDescriptorLimit.share(1));
 
@@ -52,21 +49,24 @@ final class Recursors {
     private final List<InetSocketAddress> addresses;
     private final boolean randomOrder;
     private final Duration timeout;
-    private final Map<Question, CompletableFuture<@Nullable DnsPacket>> pending =
-            new ConcurrentHashMap<>();
+    private final Map<Question, CompletableFuture<@Nullable DnsPacket>> pending = new ConcurrentHashMap<>();
     private final ConnectionLimiter<CompletableFuture<@Nullable DnsPacket>> limit =
-            new ConnectionLimiter<>(
-                    MAX_PENDING_QUERIES, Integer.MAX_VALUE, waiting -> waiting.complete(null));
+            new ConnectionLimiter<>(MAX_PENDING_QUERIES, Integer.MAX_VALUE, waiting -> waiting.complete(null));
 
     private static final SecureRandom RANDOM = new SecureRandom();
 
     /**
-     * The key by which identical queries are coalesced. Names are compared case-insensitively. The
-     * header flags and the OPT record are part of the key, because the response depends on them.
-     * For example, the CD flag disables DNSSEC validation, and a cookie is echoed.
+     * The key by which identical queries are coalesced. Names are compared case-insensitively. The header flags and the
+     * OPT record are part of the key, because the response depends on them. For example, the CD flag disables DNSSEC
+     * validation, and a cookie is echoed.
      */
     private record Question(
-            Name name, int type, int dclass, boolean tcp, String flags, @Nullable OPTRecord opt) {
+            Name name,
+            int type,
+            int dclass,
+            boolean tcp,
+            String flags,
+            @Nullable OPTRecord opt) {
         static Question of(Message query, boolean tcp) {
             Record question = query.getQuestion();
             return new Question(
@@ -90,22 +90,20 @@ final class Recursors {
     }
 
     /**
-     * Tries the recursors in turn and returns the first usable response. Returns null if all
-     * recursors fail, if the query is dropped because too many are pending, or if the thread is
-     * interrupted. This method blocks.
+     * Tries the recursors in turn and returns the first usable response. Returns null if all recursors fail, if the
+     * query is dropped because too many are pending, or if the thread is interrupted. This method blocks.
      *
-     * <p>A query that is identical to a pending one is not forwarded again, but waits for the same
-     * response. This also breaks forwarding loops: if a recursor sends the query back to this
-     * agent, the first attempt times out and the next recursor is tried.
+     * <p>A query that is identical to a pending one is not forwarded again, but waits for the same response. This also
+     * breaks forwarding loops: if a recursor sends the query back to this agent, the first attempt times out and the
+     * next recursor is tried.
      */
-    @Nullable DnsPacket resolve(DnsPacket query, boolean tcp, InetAddress client) {
+    @Nullable
+    DnsPacket resolve(DnsPacket query, boolean tcp, InetAddress client) {
         var question = Question.of(query.summary(), tcp);
         var ownResult = new CompletableFuture<@Nullable DnsPacket>();
         CompletableFuture<@Nullable DnsPacket> existing = pending.putIfAbsent(question, ownResult);
-        CompletableFuture<@Nullable DnsPacket> answer =
-                existing == null ? ownResult : existing.copy();
-        answer.completeOnTimeout(
-                null, timeout.toMillis() * addresses.size() + 100, TimeUnit.MILLISECONDS);
+        CompletableFuture<@Nullable DnsPacket> answer = existing == null ? ownResult : existing.copy();
+        answer.completeOnTimeout(null, timeout.toMillis() * addresses.size() + 100, TimeUnit.MILLISECONDS);
         limit.tryAcquire(client, answer);
         try {
             if (existing == null) {
@@ -125,20 +123,17 @@ final class Recursors {
     }
 
     /**
-     * Queries the recursors in turn and returns the first usable response, or null if there is
-     * none.
+     * Queries the recursors in turn and returns the first usable response, or null if there is none.
      *
      * @param answer a future that completes when the response is no longer needed
      */
-    private @Nullable DnsPacket queryInOrder(
-            DnsPacket query, boolean tcp, CompletableFuture<?> answer) {
+    private @Nullable DnsPacket queryInOrder(DnsPacket query, boolean tcp, CompletableFuture<?> answer) {
         var ordered = new ArrayList<>(addresses);
         if (randomOrder) {
             Collections.shuffle(ordered, RANDOM);
         }
         for (InetSocketAddress address : ordered) {
-            DnsPacket response =
-                    answer.isDone() ? null : queryRecursor(address, query, tcp, answer);
+            DnsPacket response = answer.isDone() ? null : queryRecursor(address, query, tcp, answer);
             if (response != null) {
                 return response;
             }
@@ -147,18 +142,14 @@ final class Recursors {
     }
 
     private @Nullable DnsPacket queryRecursor(
-            InetSocketAddress address,
-            DnsPacket query,
-            boolean tcp,
-            CompletableFuture<?> cancellation) {
+            InetSocketAddress address, DnsPacket query, boolean tcp, CompletableFuture<?> cancellation) {
         // An attacker who can predict the ID can forge the response (RFC 5452, section 9.2).
         int id = RANDOM.nextInt(1 << 16);
         try {
-            var answer =
-                    new DnsPacket(
-                            tcp
-                                    ? exchangeTcp(address, query, id, cancellation)
-                                    : exchangeUdp(address, query, id, cancellation));
+            var answer = new DnsPacket(
+                    tcp
+                            ? exchangeTcp(address, query, id, cancellation)
+                            : exchangeUdp(address, query, id, cancellation));
             Message summary = answer.summary();
             int rcode = summary.getRcode();
             if (summary.getHeader().getID() == id
@@ -168,8 +159,7 @@ final class Recursors {
                 return answer;
             }
             log.debug(
-                    "recursor returned an error or a response that does not match the query: "
-                            + "address={} rcode={}",
+                    "recursor returned an error or a response that does not match the query: " + "address={} rcode={}",
                     address,
                     Rcode.string(rcode));
         } catch (IOException | RuntimeException e) {
@@ -178,14 +168,11 @@ final class Recursors {
         return null;
     }
 
-    private byte[] exchangeUdp(
-            InetSocketAddress to, DnsPacket query, int id, CompletableFuture<?> cancellation)
+    private byte[] exchangeUdp(InetSocketAddress to, DnsPacket query, int id, CompletableFuture<?> cancellation)
             throws IOException {
         byte[] question = query.forwardedQuery(id, MAX_UDP_BYTES);
         OPTRecord opt = query.summary().getOPT();
-        int maxBytes =
-                Math.clamp(
-                        opt == null ? 0 : opt.getPayloadSize(), DEFAULT_UDP_BYTES, MAX_UDP_BYTES);
+        int maxBytes = Math.clamp(opt == null ? 0 : opt.getPayloadSize(), DEFAULT_UDP_BYTES, MAX_UDP_BYTES);
         try (var socket = new DatagramSocket()) {
             var _ = cancellation.thenRun(socket::close);
             socket.setSoTimeout((int) timeout.toMillis());
@@ -197,8 +184,7 @@ final class Recursors {
         }
     }
 
-    private byte[] exchangeTcp(
-            InetSocketAddress to, DnsPacket query, int id, CompletableFuture<?> cancellation)
+    private byte[] exchangeTcp(InetSocketAddress to, DnsPacket query, int id, CompletableFuture<?> cancellation)
             throws IOException {
         byte[] question = query.forwardedQuery(id, Message.MAXLENGTH);
         try (var socket = new Socket()) {
@@ -206,11 +192,10 @@ final class Recursors {
             socket.connect(to, (int) timeout.toMillis());
             socket.setSoTimeout((int) timeout.toMillis());
             socket.getOutputStream()
-                    .write(
-                            ByteBuffer.allocate(Short.BYTES + question.length)
-                                    .putShort((short) question.length)
-                                    .put(question)
-                                    .array());
+                    .write(ByteBuffer.allocate(Short.BYTES + question.length)
+                            .putShort((short) question.length)
+                            .put(question)
+                            .array());
             var in = new DataInputStream(socket.getInputStream());
             byte[] answer = new byte[in.readUnsignedShort()];
             in.readFully(answer);

@@ -6,8 +6,8 @@ import org.xbill.DNS.Rcode;
 import org.xbill.DNS.Record;
 
 /**
- * A DNS response before truncation. Each answer is grouped with its additional records, so that
- * truncation drops the answer and those records together.
+ * A DNS response before truncation. Each answer is grouped with its additional records, so that truncation drops the
+ * answer and those records together.
  */
 final class ResponseBuilder {
     record Group(Record answer, List<Record> extras) {}
@@ -21,9 +21,7 @@ final class ResponseBuilder {
     final int rcode;
     final boolean authoritative;
 
-    /**
-     * Whether answers were omitted because the response had reached the maximum number of answers.
-     */
+    /** Whether answers were omitted because the response had reached the maximum number of answers. */
     boolean exceedsAnswerLimit;
 
     /** Whether answers were omitted because they could not fit in the message. */

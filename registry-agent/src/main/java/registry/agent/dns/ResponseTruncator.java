@@ -19,13 +19,13 @@ import org.xbill.DNS.Type;
 import registry.agent.config.AgentConfig;
 
 /**
- * The size limits for one DNS response, and the encoder that truncates the response to fit them. A
- * truncated response may have the TC flag, which makes the client retry over TCP.
+ * The size limits for one DNS response, and the encoder that truncates the response to fit them. A truncated response
+ * may have the TC flag, which makes the client retry over TCP.
  *
  * @param maxBytes the maximum size of the message
  * @param maxAnswers the maximum number of records in the answer section
- * @param alwaysSetsTc whether to set the TC flag whenever answers are dropped to fit {@code
- *     maxBytes}. If false, the flag depends on {@code enable_truncate}.
+ * @param alwaysSetsTc whether to set the TC flag whenever answers are dropped to fit {@code maxBytes}. If false, the
+ *     flag depends on {@code enable_truncate}.
  */
 record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
     private static final int MAX_TCP_BYTES = 65_535;
@@ -38,14 +38,14 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
     private static final int MAX_UDP_BYTES = 65_507;
 
     /**
-     * The maximum size of a UDP response to a client on a public network. This size avoids IP
-     * fragmentation on most network paths.
+     * The maximum size of a UDP response to a client on a public network. This size avoids IP fragmentation on most
+     * network paths.
      */
     private static final int MAX_PUBLIC_UDP_BYTES = 1232;
 
     /**
-     * The maximum ratio of response size to query size for UDP clients on public networks. This
-     * limit mitigates DNS amplification attacks.
+     * The maximum ratio of response size to query size for UDP clients on public networks. This limit mitigates DNS
+     * amplification attacks.
      */
     private static final int MAX_AMPLIFICATION = 10;
 
@@ -54,43 +54,31 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
     private static final int MIN_SRV_RECORD_BYTES = 20;
 
     static ResponseTruncator tcp(int type) {
-        return new ResponseTruncator(
-                MAX_TCP_BYTES, type == Type.SRV ? MAX_TCP_SRV_ANSWERS : MAX_TCP_ANSWERS, false);
+        return new ResponseTruncator(MAX_TCP_BYTES, type == Type.SRV ? MAX_TCP_SRV_ANSWERS : MAX_TCP_ANSWERS, false);
     }
 
     /**
-     * Returns the limits for a UDP query. The size limit is based on the client's advertised buffer
-     * size, and is reduced for clients on public networks.
+     * Returns the limits for a UDP query. The size limit is based on the client's advertised buffer size, and is
+     * reduced for clients on public networks.
      */
-    static ResponseTruncator udp(
-            Message query, int queryBytes, DnsPeer client, AgentConfig.Dns config) {
+    static ResponseTruncator udp(Message query, int queryBytes, DnsPeer client, AgentConfig.Dns config) {
         OPTRecord opt = query.getOPT();
         int clientMaxBytes =
-                opt == null
-                        ? DEFAULT_UDP_BYTES
-                        : Math.clamp(opt.getPayloadSize(), DEFAULT_UDP_BYTES, MAX_UDP_BYTES);
-        int allowedBytes =
-                client.isPrivate()
-                        ? clientMaxBytes
-                        : Math.min(
-                                Math.min(clientMaxBytes, MAX_PUBLIC_UDP_BYTES),
-                                Math.max(queryBytes, HEADER_BYTES) * MAX_AMPLIFICATION);
+                opt == null ? DEFAULT_UDP_BYTES : Math.clamp(opt.getPayloadSize(), DEFAULT_UDP_BYTES, MAX_UDP_BYTES);
+        int allowedBytes = client.isPrivate()
+                ? clientMaxBytes
+                : Math.min(
+                        Math.min(clientMaxBytes, MAX_PUBLIC_UDP_BYTES),
+                        Math.max(queryBytes, HEADER_BYTES) * MAX_AMPLIFICATION);
         int maxAnswers =
-                opt == null
-                        ? Math.min(config.responseSize().udpAnswerLimit(), MAX_UDP_ANSWERS)
-                        : MAX_TCP_ANSWERS;
+                opt == null ? Math.min(config.responseSize().udpAnswerLimit(), MAX_UDP_ANSWERS) : MAX_TCP_ANSWERS;
         return new ResponseTruncator(allowedBytes, maxAnswers, allowedBytes < clientMaxBytes);
     }
 
-    /**
-     * Returns an upper bound on the number of answers of the given record type that fit in the
-     * message.
-     */
+    /** Returns an upper bound on the number of answers of the given record type that fit in the message. */
     int maxFittingAnswers(int type) {
         return Math.max(
-                1,
-                (maxBytes - HEADER_BYTES)
-                        / (type == Type.SRV ? MIN_SRV_RECORD_BYTES : MIN_ADDRESS_RECORD_BYTES));
+                1, (maxBytes - HEADER_BYTES) / (type == Type.SRV ? MIN_SRV_RECORD_BYTES : MIN_ADDRESS_RECORD_BYTES));
     }
 
     /**
@@ -108,10 +96,9 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
         boolean droppedAnswers = response.exceedsSizeLimit;
         boolean minimal = droppedAnswers;
         while (true) {
-            boolean truncated =
-                    droppedAnswers
-                            ? alwaysSetsTc || config.responseSize().enableTruncate()
-                            : response.exceedsAnswerLimit && config.responseSize().enableTruncate();
+            boolean truncated = droppedAnswers
+                    ? alwaysSetsTc || config.responseSize().enableTruncate()
+                    : response.exceedsAnswerLimit && config.responseSize().enableTruncate();
             byte[] wire = wire(message(query, response, keep, minimal, truncated, config), config);
             if (wire.length <= maxBytes) {
                 return wire;
@@ -174,9 +161,8 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
     }
 
     /**
-     * Returns whether all answers have a positive TTL and every CNAME target is resolved within the
-     * response. For a response without answers, the TTLs of the authority records are checked
-     * instead.
+     * Returns whether all answers have a positive TTL and every CNAME target is resolved within the response. For a
+     * response without answers, the TTLs of the authority records are checked instead.
      */
     private static boolean isCacheable(ResponseBuilder response) {
         List<Record> answers =
@@ -216,9 +202,7 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
                         0,
                         0,
                         0,
-                        List.of(
-                                new ClientSubnetOption(
-                                        subnet.getSourcePrefixLength(), 0, subnet.getAddress())));
+                        List.of(new ClientSubnetOption(subnet.getSourcePrefixLength(), 0, subnet.getAddress())));
     }
 
     private static @Nullable ClientSubnetOption subnet(OPTRecord queryOpt) {
@@ -231,9 +215,7 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
     }
 
     private static byte[] wire(Message message, AgentConfig.Dns config) {
-        return config.responseSize().disableCompression()
-                ? uncompressed(message)
-                : message.toWire();
+        return config.responseSize().disableCompression() ? uncompressed(message) : message.toWire();
     }
 
     private static byte[] uncompressed(Message message) {

@@ -18,10 +18,9 @@ import java.util.stream.Collectors;
 import registry.common.os.SystemError;
 
 /**
- * The UDP sockets for one configured address. Resolvers discard a response that does not come from
- * the address they queried, and the JDK does not expose a datagram's destination address. For a
- * wildcard address, this class therefore binds one socket to each local address, including
- * addresses that are added later.
+ * The UDP sockets for one configured address. Resolvers discard a response that does not come from the address they
+ * queried, and the JDK does not expose a datagram's destination address. For a wildcard address, this class therefore
+ * binds one socket to each local address, including addresses that are added later.
  */
 final class UdpSockets implements AutoCloseable {
     private static final int MAX_PACKET_BYTES = 65_535;
@@ -42,15 +41,13 @@ final class UdpSockets implements AutoCloseable {
      * @param local the local address that the datagram was sent to
      * @param channel the channel that is bound to {@code local}, on which the response must be sent
      */
-    record Datagram(
-            byte[] packet, InetSocketAddress client, InetAddress local, DatagramChannel channel) {}
+    record Datagram(byte[] packet, InetSocketAddress client, InetAddress local, DatagramChannel channel) {}
 
     UdpSockets(InetSocketAddress bindAddress) throws IOException {
         this.bindAddress = bindAddress;
         isWildcard = bindAddress.getAddress().isAnyLocalAddress();
         try {
-            for (InetAddress address :
-                    isWildcard ? localAddresses() : Set.of(bindAddress.getAddress())) {
+            for (InetAddress address : isWildcard ? localAddresses() : Set.of(bindAddress.getAddress())) {
                 bind(address);
             }
         } catch (IOException e) {
@@ -66,11 +63,8 @@ final class UdpSockets implements AutoCloseable {
     }
 
     private void bind(InetAddress address) throws IOException {
-        DatagramChannel channel =
-                DatagramChannel.open(
-                        address instanceof Inet4Address
-                                ? StandardProtocolFamily.INET
-                                : StandardProtocolFamily.INET6);
+        DatagramChannel channel = DatagramChannel.open(
+                address instanceof Inet4Address ? StandardProtocolFamily.INET : StandardProtocolFamily.INET6);
         try {
             channel.setOption(StandardSocketOptions.SO_RCVBUF, RECEIVE_BUFFER_BYTES);
             channel.bind(new InetSocketAddress(address, bindAddress.getPort()));
@@ -87,12 +81,11 @@ final class UdpSockets implements AutoCloseable {
     }
 
     /**
-     * Waits for datagrams on any of the sockets and passes them to the consumer. May return without
-     * receiving any. Must be called from a single thread.
+     * Waits for datagrams on any of the sockets and passes them to the consumer. May return without receiving any. Must
+     * be called from a single thread.
      */
     void receive(Consumer<Datagram> consumer) throws IOException {
-        selector.select(
-                key -> read(key, consumer), isWildcard ? ADDRESS_SCAN_INTERVAL.toMillis() : 0);
+        selector.select(key -> read(key, consumer), isWildcard ? ADDRESS_SCAN_INTERVAL.toMillis() : 0);
         if (isWildcard && System.nanoTime() - lastScanNanos > ADDRESS_SCAN_INTERVAL.toNanos()) {
             lastScanNanos = System.nanoTime();
             rescanAddresses();
@@ -106,8 +99,7 @@ final class UdpSockets implements AutoCloseable {
             if (client != null) {
                 var packet = new byte[buffer.flip().remaining()];
                 buffer.get(packet);
-                consumer.accept(
-                        new Datagram(packet, client, (InetAddress) key.attachment(), channel));
+                consumer.accept(new Datagram(packet, client, (InetAddress) key.attachment(), channel));
             }
         } catch (IOException e) {
             // The error can be ignored. Either the channel was closed, or the socket reported an

@@ -1,16 +1,12 @@
 package registry.agent.dns;
 
-/**
- * A signal that a query cannot be answered from memory and must be retried by a handler that may
- * block.
- */
+/** A signal that a query cannot be answered from memory and must be retried by a handler that may block. */
 final class WouldBlockException extends RuntimeException {
     static final WouldBlockException INSTANCE = new WouldBlockException();
 
     /**
-     * The exception for a slow query, which is a query that needs a recursor or has to read all
-     * service instances. Slow UDP queries have their own concurrency limit, so that they cannot
-     * block ordinary catalog queries.
+     * The exception for a slow query, which is a query that needs a recursor or has to read all service instances. Slow
+     * UDP queries have their own concurrency limit, so that they cannot block ordinary catalog queries.
      */
     static final WouldBlockException SLOW_QUERY = new WouldBlockException();
 

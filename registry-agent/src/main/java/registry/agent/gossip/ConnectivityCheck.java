@@ -12,13 +12,11 @@ import registry.common.identity.MembershipView.ProbeResult;
 import registry.common.net.IpAddresses;
 
 /**
- * A diagnostic that determines why a live neighbor's heartbeats do not arrive. This class is
- * thread-safe.
+ * A diagnostic that determines why a live neighbor's heartbeats do not arrive. This class is thread-safe.
  *
- * <p>Missing heartbeats have two possible causes: a firewall blocks UDP, or an advertised address
- * is unreachable. In both cases the member stays alive, because gossip uses each TCP connection in
- * both directions, regardless of which member opened it. This class opens new TCP connections to
- * distinguish the causes:
+ * <p>Missing heartbeats have two possible causes: a firewall blocks UDP, or an advertised address is unreachable. In
+ * both cases the member stays alive, because gossip uses each TCP connection in both directions, regardless of which
+ * member opened it. This class opens new TCP connections to distinguish the causes:
  *
  * <ol>
  *   <li>This node probes the neighbor. A failure means that the neighbor's address is unreachable.
@@ -40,8 +38,8 @@ public final class ConnectivityCheck {
     }
 
     /**
-     * Sets the listener that is called when the result of {@link #diagnose} may have changed. The
-     * listener must not block.
+     * Sets the listener that is called when the result of {@link #diagnose} may have changed. The listener must not
+     * block.
      */
     public void onChange(Runnable listener) {
         this.listener = listener;
@@ -54,9 +52,8 @@ public final class ConnectivityCheck {
     }
 
     /**
-     * Returns an explanation of why a neighbor's heartbeats do not arrive and how to fix that. The
-     * result is empty if all heartbeats arrive. Blocks for several seconds if an address is
-     * unreachable.
+     * Returns an explanation of why a neighbor's heartbeats do not arrive and how to fix that. The result is empty if
+     * all heartbeats arrive. Blocks for several seconds if an address is unreachable.
      */
     public Optional<String> diagnose() {
         MemberRecord neighbor = silentNeighbor;
@@ -67,8 +64,7 @@ public final class ConnectivityCheck {
             return Optional.of(unreachable(neighbor, self));
         }
         ProbeResult fromNeighbor =
-                IdentityProbe.sendIndirect(
-                        Objects.requireNonNull(neighbor.socketAddress()), identity(self), keyring);
+                IdentityProbe.sendIndirect(Objects.requireNonNull(neighbor.socketAddress()), identity(self), keyring);
         if (fromNeighbor != ProbeResult.RUNNING) {
             return Optional.of(unreachable(self, neighbor));
         }
@@ -78,9 +74,8 @@ public final class ConnectivityCheck {
     }
 
     /**
-     * Probes a member on behalf of another node, and blocks until the probe completes. The address
-     * comes from the member table, so a requester cannot make this node connect to an arbitrary
-     * host.
+     * Probes a member on behalf of another node, and blocks until the probe completes. The address comes from the
+     * member table, so a requester cannot make this node connect to an arbitrary host.
      */
     ProbeResult probeMember(String nodeId) {
         return table.all().stream()
@@ -91,8 +86,7 @@ public final class ConnectivityCheck {
     }
 
     private ProbeResult probe(MemberRecord member) {
-        return IdentityProbe.send(
-                Objects.requireNonNull(member.socketAddress()), identity(member), keyring);
+        return IdentityProbe.send(Objects.requireNonNull(member.socketAddress()), identity(member), keyring);
     }
 
     private static Identity identity(MemberRecord member) {

@@ -64,13 +64,11 @@ import registry.common.task.Clock;
 import registry.common.task.Loop;
 
 /**
- * The agent's {@link Membership} implementation, which runs {@link MembershipProtocol} over a
- * {@link GossipChannel}.
+ * The agent's {@link Membership} implementation, which runs {@link MembershipProtocol} over a {@link GossipChannel}.
  *
- * <p>No members are known before {@link #open} is called. Callers can add listeners and publish
- * this node's metadata before then, and both take effect when gossip starts. Operations that
- * involve other members, such as {@link #join} and {@link #leave}, block until {@code open} has
- * finished.
+ * <p>No members are known before {@link #open} is called. Callers can add listeners and publish this node's metadata
+ * before then, and both take effect when gossip starts. Operations that involve other members, such as {@link #join}
+ * and {@link #leave}, block until {@code open} has finished.
  */
 public final class GossipMembership implements Membership {
     private static final Logger log = LoggerFactory.getLogger(GossipMembership.class);
@@ -118,8 +116,7 @@ public final class GossipMembership implements Membership {
     private final CompletableFuture<Void> announced = new CompletableFuture<>();
     private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofSeconds(30));
 
-    private final Loop notifier =
-            new Loop("gossip-listeners", Clock.SYSTEM, _ -> notifyListeners());
+    private final Loop notifier = new Loop("gossip-listeners", Clock.SYSTEM, _ -> notifyListeners());
     private final Loop seedFinder = new Loop("gossip-seeds", Clock.SYSTEM, _ -> findSeeds());
 
     private volatile BooleanSupplier hasLeader = () -> false;
@@ -127,8 +124,7 @@ public final class GossipMembership implements Membership {
     private volatile boolean isFirstLookupPending;
 
     /**
-     * Loads the last known members from disk. The gossip port is not bound until {@link #open} is
-     * called.
+     * Loads the last known members from disk. The gossip port is not bound until {@link #open} is called.
      *
      * @param metrics receives the protocol's measurements on the gossip thread; must not block
      */
@@ -139,67 +135,50 @@ public final class GossipMembership implements Membership {
         table = new MemberTable(options.reconnectTimeout().toMillis(), LEFT_MEMBER_TTL.toMillis());
         var names = new ArrayList<>(options.startJoin());
         names.addAll(options.retryJoin());
-        autoJoin =
-                options.autoJoin().stream()
-                        .map(entry ->
-                                new AutoJoinPoller(
-                                        entry,
-                                        options.retryInterval(),
-                                        () -> hasLeader.getAsBoolean(),
-                                        seedFinder::wake,
-                                        Clock.SYSTEM))
-                        .toList();
+        autoJoin = options.autoJoin().stream()
+                .map(entry -> new AutoJoinPoller(
+                        entry, options.retryInterval(), () -> hasLeader.getAsBoolean(), seedFinder::wake, Clock.SYSTEM))
+                .toList();
         isFirstLookupPending = !autoJoin.isEmpty();
-        seeds =
-                new RetryJoin(
-                        InetAddress::getAllByName,
-                        names,
-                        autoJoin,
-                        config.endpoint().port(),
-                        config.memberFile(),
-                        config::isSelf);
+        seeds = new RetryJoin(
+                InetAddress::getAllByName,
+                names,
+                autoJoin,
+                config.endpoint().port(),
+                config.memberFile(),
+                config::isSelf);
         if (autoJoin.isEmpty() || seeds.hasRememberedMembers()) {
             canCheckName.complete(null);
         }
-        initialRecord =
-                new MemberRecord(
-                        config.nodeId(),
-                        config.nodeName(),
-                        IpAddresses.shortest(config.endpoint().advertise()),
-                        config.endpoint().port(),
-                        config.server(),
-                        config.rpcPort(),
-                        config.tags(),
-                        new TreeMap<>(),
-                        id,
-                        seeds.incarnation(),
-                        0,
-                        State.STARTING,
-                        Clock.SYSTEM.now().toEpochMilli());
+        initialRecord = new MemberRecord(
+                config.nodeId(),
+                config.nodeName(),
+                IpAddresses.shortest(config.endpoint().advertise()),
+                config.endpoint().port(),
+                config.server(),
+                config.rpcPort(),
+                config.tags(),
+                new TreeMap<>(),
+                id,
+                seeds.incarnation(),
+                0,
+                State.STARTING,
+                Clock.SYSTEM.now().toEpochMilli());
         memberFileWriter = new MemberFileWriter(id, table, seeds, config.keyring(), Clock.SYSTEM);
         connectivity = new ConnectivityCheck(initialRecord, table, config.keyring());
-        sockets =
-                new GossipSockets(
-                        config.keyring(),
-                        request ->
-                                request.indirect()
-                                        ? connectivity.probeMember(request.expected().nodeId())
-                                        : respondToProbe(request.expected()));
+        sockets = new GossipSockets(
+                config.keyring(),
+                request -> request.indirect()
+                        ? connectivity.probeMember(request.expected().nodeId())
+                        : respondToProbe(request.expected()));
         dialer = new JoinDialer(seeds, sockets);
         keyrings = new KeyringManager(config.keyring(), config.nodeName());
         joinTargets = new JoinTargets(initialRecord.datacenter(), table);
         int retryMax = options.hasRetryJoin() ? options.retryMax() : 0;
-        boolean isEstablished =
-                config.hasAcls() && (seeds.hasRememberedMembers() || !seeds.hasOthers());
+        boolean isEstablished = config.hasAcls() && (seeds.hasRememberedMembers() || !seeds.hasOthers());
         var joinPolicy = new JoinPolicy(options.retryInterval(), retryMax, isEstablished);
-        membership =
-                new MembershipProtocol(
-                        initialRecord,
-                        table,
-                        joinPolicy,
-                        options.failureTimeouts(),
-                        new Random(),
-                        GossipEventLoop.now());
+        membership = new MembershipProtocol(
+                initialRecord, table, joinPolicy, options.failureTimeouts(), new Random(), GossipEventLoop.now());
         protocol = new GossipEventLoop(config, membership, this::handleAction);
         resources.push(notifier);
         resources.push(seedFinder);
@@ -221,8 +200,7 @@ public final class GossipMembership implements Membership {
      * Sets the nonblocking checks that limit cloud auto-join.
      *
      * @param hasLeader whether lookups may be rare
-     * @param hasFoundCluster whether only {@linkplain AutoJoinPoller#isFresh fresh} results are
-     *     contacted
+     * @param hasFoundCluster whether only {@linkplain AutoJoinPoller#isFresh fresh} results are contacted
      */
     public void setClusterChecks(BooleanSupplier hasLeader, BooleanSupplier hasFoundCluster) {
         this.hasLeader = hasLeader;
@@ -232,13 +210,12 @@ public final class GossipMembership implements Membership {
     // Startup
 
     /**
-     * Binds the gossip port, learns the members of the cluster, and blocks until this node's name
-     * has been checked for conflicts. Other members do not see this node before {@link #announce}.
-     * A node that knows no member first waits for its cloud auto-join lookups.
+     * Binds the gossip port, learns the members of the cluster, and blocks until this node's name has been checked for
+     * conflicts. Other members do not see this node before {@link #announce}. A node that knows no member first waits
+     * for its cloud auto-join lookups.
      *
-     * @throws IOException if the port cannot be bound, if no {@code start_join} address can be
-     *     joined, or if a live member has this node's name or ID. The message is suitable for the
-     *     user.
+     * @throws IOException if the port cannot be bound, if no {@code start_join} address can be joined, or if a live
+     *     member has this node's name or ID. The message is suitable for the user.
      */
     public void open() throws IOException {
         try {
@@ -253,27 +230,23 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Runs {@link #open} on a background thread, so that the agent's startup can continue. Finding
-     * other members can take seconds when all agents start together. A server that has seed
-     * addresses but no stored Raft peers must call {@link #open} instead, because it has to find
-     * the existing members before it decides whether to bootstrap a cluster.
+     * Runs {@link #open} on a background thread, so that the agent's startup can continue. Finding other members can
+     * take seconds when all agents start together. A server that has seed addresses but no stored Raft peers must call
+     * {@link #open} instead, because it has to find the existing members before it decides whether to bootstrap a
+     * cluster.
      *
-     * @throws IOException if the TCP port cannot be bound. The port is checked before this method
-     *     returns, so that startup fails before any cluster state is written.
+     * @throws IOException if the TCP port cannot be bound. The port is checked before this method returns, so that
+     *     startup fails before any cluster state is written.
      */
     public void openInBackground() throws IOException {
         checkPortAvailable();
-        Thread thread =
-                Thread.ofPlatform()
-                        .daemon()
-                        .name("gossip-open")
-                        .start(() -> {
-                            try {
-                                open();
-                            } catch (IOException | RuntimeException e) {
-                                log.debug("failed to start gossip in the background", e);
-                            }
-                        });
+        Thread thread = Thread.ofPlatform().daemon().name("gossip-open").start(() -> {
+            try {
+                open();
+            } catch (IOException | RuntimeException e) {
+                log.debug("failed to start gossip in the background", e);
+            }
+        });
         synchronized (resources) {
             resources.push(thread::interrupt);
         }
@@ -296,8 +269,8 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Makes {@link #open} fail if it has to wait for a lookup or for the holder of this node's
-     * name. Does nothing otherwise.
+     * Makes {@link #open} fail if it has to wait for a lookup or for the holder of this node's name. Does nothing
+     * otherwise.
      */
     public void cancelStartupWaits() {
         var _ = awaitsNameHolder.thenRun(() -> nameChecked.cancel(false));
@@ -309,9 +282,9 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Makes this node visible to other members, and waits up to one second for a server to
-     * acknowledge the announcement. The agent calls this method after it has started its checks and
-     * completed all startup steps that can fail.
+     * Makes this node visible to other members, and waits up to one second for a server to acknowledge the
+     * announcement. The agent calls this method after it has started its checks and completed all startup steps that
+     * can fail.
      */
     public void announce() {
         protocol.accept(new ProtocolEvent.Started());
@@ -319,8 +292,8 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Verifies that the TCP gossip port can be bound, by binding and releasing it. This separate
-     * check is needed because JGroups does not report why binding fails.
+     * Verifies that the TCP gossip port can be bound, by binding and releasing it. This separate check is needed
+     * because JGroups does not report why binding fails.
      *
      * @throws ListenException if the port is in use or the bind address does not exist on this host
      */
@@ -330,7 +303,11 @@ public final class GossipMembership implements Membership {
             socket.bind(new InetSocketAddress(address, config.endpoint().port()));
         } catch (IOException e) {
             throw new ListenException(
-                    "ports.serf_lan", "tcp", address.getHostAddress(), config.endpoint().port(), e);
+                    "ports.serf_lan",
+                    "tcp",
+                    address.getHostAddress(),
+                    config.endpoint().port(),
+                    e);
         }
     }
 
@@ -359,10 +336,9 @@ public final class GossipMembership implements Membership {
     }
 
     private Duration findSeeds() {
-        List<AutoJoinPoller> contacted =
-                autoJoin.stream()
-                        .filter(entry -> entry.isFresh() || !hasFoundCluster.getAsBoolean())
-                        .toList();
+        List<AutoJoinPoller> contacted = autoJoin.stream()
+                .filter(entry -> entry.isFresh() || !hasFoundCluster.getAsBoolean())
+                .toList();
         RetryJoin.Found found = seeds.find(contacted::contains);
         joinTargets.setJoinAddresses(found.joinAddresses());
         protocol.accept(found.toContact());
@@ -385,8 +361,7 @@ public final class GossipMembership implements Membership {
 
     private void awaitAcceptance() throws IOException {
         try {
-            List<Seed> joined =
-                    options.startJoin().isEmpty() ? List.of() : dialer.dialAll(options.startJoin());
+            List<Seed> joined = options.startJoin().isEmpty() ? List.of() : dialer.dialAll(options.startJoin());
             awaitNameCheck();
             if (!joined.isEmpty()) {
                 joinTargets.requireSameDatacenter(joined);
@@ -456,10 +431,8 @@ public final class GossipMembership implements Membership {
                             initialRecord.datacenter());
                 }
             }
-            case ProtocolAction.Measure(GossipMetric metric, long value) ->
-                    metrics.accept(metric, value);
-            case ProtocolAction.HeartbeatsMissing(MemberRecord neighbor) ->
-                    connectivity.setSilentNeighbor(neighbor);
+            case ProtocolAction.Measure(GossipMetric metric, long value) -> metrics.accept(metric, value);
+            case ProtocolAction.HeartbeatsMissing(MemberRecord neighbor) -> connectivity.setSilentNeighbor(neighbor);
             case ProtocolAction.Announced _ -> announced.complete(null);
             case ProtocolAction.Left left -> hasLeft.complete(null);
             case ProtocolAction.GiveUp giveUp -> fatal.complete(giveUp.reason());
@@ -480,17 +453,11 @@ public final class GossipMembership implements Membership {
             keyrings.onResponse(message.keyringResponse());
         }
         MemberRecord requester = message.self();
-        if (message.keyringRequest() != null
-                && requester != null
-                && requester.socketAddress() != null) {
+        if (message.keyringRequest() != null && requester != null && requester.socketAddress() != null) {
             List<InetSocketAddress> to = List.of(requester.socketAddress());
-            var _ =
-                    keyrings.onRequest(message.keyringRequest())
-                            .thenAccept(response ->
-                                    protocol.sendMessage(
-                                            to,
-                                            GossipMessage.keyringResponse(response)
-                                                    .to(List.of(requester.id()))));
+            var _ = keyrings.onRequest(message.keyringRequest())
+                    .thenAccept(response -> protocol.sendMessage(
+                            to, GossipMessage.keyringResponse(response).to(List.of(requester.id()))));
         }
     }
 
@@ -517,13 +484,14 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Sends an {@link IdentityProbe} to a catalog node. The catalog does not store gossip ports, so
-     * a node without a member record is assumed to use the same port as this node.
+     * Sends an {@link IdentityProbe} to a catalog node. The catalog does not store gossip ports, so a node without a
+     * member record is assumed to use the same port as this node.
      */
     @Override
     public ProbeResult probe(Node target, String tokenDigest) {
-        int port =
-                table.find(target.node()).map(MemberRecord::port).orElse(config.endpoint().port());
+        int port = table.find(target.node())
+                .map(MemberRecord::port)
+                .orElse(config.endpoint().port());
         InetAddress host;
         try {
             host = InetAddress.ofLiteral(target.address());
@@ -535,9 +503,7 @@ public final class GossipMembership implements Membership {
         // target on the gossip port that this node uses itself.
         if (port != config.endpoint().port()
                 && IdentityProbe.send(
-                                new InetSocketAddress(host, config.endpoint().port()),
-                                expected,
-                                config.keyring())
+                                new InetSocketAddress(host, config.endpoint().port()), expected, config.keyring())
                         == ProbeResult.RUNNING) {
             return ProbeResult.RUNNING;
         }
@@ -547,9 +513,7 @@ public final class GossipMembership implements Membership {
     private ProbeResult respondToProbe(IdentityProbe.Identity expected) {
         String tokenDigest = localRecord().peer().metadata().getOrDefault(NODE_TOKEN, "");
         if (!expected.matches(identityInThisCluster(config.nodeId(), tokenDigest))) {
-            var inAnyCluster =
-                    new IdentityProbe.Identity(
-                            config.nodeId(), initialRecord.datacenter(), "", tokenDigest);
+            var inAnyCluster = new IdentityProbe.Identity(config.nodeId(), initialRecord.datacenter(), "", tokenDigest);
             return !config.server() && expected.matches(inAnyCluster)
                     ? ProbeResult.OTHER_CLUSTER
                     : ProbeResult.NOT_FOUND;
@@ -579,8 +543,7 @@ public final class GossipMembership implements Membership {
     }
 
     /**
-     * Publishes metadata about this node to all members, replacing the metadata of the previous
-     * call. Does not block.
+     * Publishes metadata about this node to all members, replacing the metadata of the previous call. Does not block.
      */
     public void publish(SortedMap<String, String> metadata) {
         protocol.accept(new ProtocolEvent.Publish(metadata));
@@ -602,12 +565,11 @@ public final class GossipMembership implements Membership {
         seeds.tryWrite();
         // Like Consul, wait until the joined nodes are in the member list.
         var finished = new CompletableFuture<Void>();
-        Runnable check =
-                () -> {
-                    if (reachable.stream().allMatch(joinTargets::isJoinFinished)) {
-                        finished.complete(null);
-                    }
-                };
+        Runnable check = () -> {
+            if (reachable.stream().allMatch(joinTargets::isJoinFinished)) {
+                finished.complete(null);
+            }
+        };
         listeners.add(check);
         check.run();
         finished.completeOnTimeout(null, JOIN_TIMEOUT_MILLIS, MILLISECONDS).join();
@@ -635,9 +597,7 @@ public final class GossipMembership implements Membership {
         protocol.accept(new ProtocolEvent.ForceLeave(node, prune));
     }
 
-    /**
-     * Marks another member as failed, asynchronously. Only {@code test-cluster} uses this method.
-     */
+    /** Marks another member as failed, asynchronously. Only {@code test-cluster} uses this method. */
     public void markFailed(String node) {
         protocol.accept(new ProtocolEvent.Fail(node));
     }
@@ -647,20 +607,16 @@ public final class GossipMembership implements Membership {
     @Override
     public KeyringReport keyring(KeyringOp op, String key, boolean localOnly) {
         opened.join();
-        Set<String> others =
-                table.all().stream()
-                        .filter(member -> !localOnly && member.state() == State.ALIVE)
-                        .map(MemberRecord::name)
-                        .filter(name -> !name.equals(config.nodeName()))
-                        .collect(toSet());
+        Set<String> others = table.all().stream()
+                .filter(member -> !localOnly && member.state() == State.ALIVE)
+                .map(MemberRecord::name)
+                .filter(name -> !name.equals(config.nodeName()))
+                .collect(toSet());
         return keyrings.run(
                 op,
                 key,
                 others,
-                request ->
-                        protocol.accept(
-                                new ProtocolEvent.Broadcast(
-                                        GossipMessage.keyringRequest(request))));
+                request -> protocol.accept(new ProtocolEvent.Broadcast(GossipMessage.keyringRequest(request))));
     }
 
     @Override

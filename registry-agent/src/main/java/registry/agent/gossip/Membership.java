@@ -23,8 +23,8 @@ public interface Membership extends MembershipView, AutoCloseable {
     Member self();
 
     /**
-     * Joins the agents at the given addresses ({@code host} or {@code host:port}). Blocks until
-     * every address has been tried.
+     * Joins the agents at the given addresses ({@code host} or {@code host:port}). Blocks until every address has been
+     * tried.
      *
      * @return the number of addresses that were joined
      * @throws registry.api.ApiException with Consul's message if no address could be joined
@@ -32,31 +32,30 @@ public interface Membership extends MembershipView, AutoCloseable {
     int join(List<String> addresses);
 
     /**
-     * Leaves the cluster gracefully. Waits up to five seconds for this node's gossip neighbors to
-     * acknowledge the departure.
+     * Leaves the cluster gracefully. Waits up to five seconds for this node's gossip neighbors to acknowledge the
+     * departure.
      */
     void leave();
 
     /**
-     * Marks a failed or leaving member as left. With {@code prune}, also removes it from the member
-     * list. Has no effect on a member that is alive.
+     * Marks a failed or leaving member as left. With {@code prune}, also removes it from the member list. Has no effect
+     * on a member that is alive.
      *
-     * @throws registry.api.ApiException with the message {@code agent: No node found with name 'x'}
-     *     if the member is unknown
+     * @throws registry.api.ApiException with the message {@code agent: No node found with name 'x'} if the member is
+     *     unknown
      */
     void forceLeave(String node, boolean prune);
 
     /**
-     * Registers a listener that is called once, with the reason, if this node must stop. This
-     * happens if {@code retry_max} is set and this node has not joined the cluster after that many
-     * retry intervals. It also happens if an older live member has this node's name or ID, unless
-     * the cluster has already accepted this node.
+     * Registers a listener that is called once, with the reason, if this node must stop. This happens if
+     * {@code retry_max} is set and this node has not joined the cluster after that many retry intervals. It also
+     * happens if an older live member has this node's name or ID, unless the cluster has already accepted this node.
      */
     void onFatal(Consumer<String> listener);
 
     /**
-     * Runs a keyring operation on all members that are alive and reports their keys afterward.
-     * Waits up to 10 seconds for the responses.
+     * Runs a keyring operation on all members that are alive and reports their keys afterward. Waits up to 10 seconds
+     * for the responses.
      *
      * @param key the Base64-encoded key; empty for {@code LIST}
      * @param localOnly whether to run the operation only on this node

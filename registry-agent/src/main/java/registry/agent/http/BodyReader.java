@@ -15,19 +15,19 @@ import registry.api.ApiException;
 import registry.rpc.RouteFlag;
 
 /**
- * The middleware that reads request bodies into memory. It enforces size limits and a minimum
- * transfer rate. Reads block, so they must not run on a selector thread.
+ * The middleware that reads request bodies into memory. It enforces size limits and a minimum transfer rate. Reads
+ * block, so they must not run on a selector thread.
  */
 final class BodyReader {
     /**
-     * How many bytes beyond the size limit are still read and discarded. Draining an oversized body
-     * lets the client receive the error response.
+     * How many bytes beyond the size limit are still read and discarded. Draining an oversized body lets the client
+     * receive the error response.
      */
     private static final long MAX_DRAINED_EXCESS_BYTES = 8 << 20;
 
     /**
-     * The maximum number of body bytes to drain after a request was rejected based on its headers.
-     * The value matches Go's net/http.
+     * The maximum number of body bytes to drain after a request was rejected based on its headers. The value matches
+     * Go's net/http.
      */
     private static final long MAX_DRAINED_BYTES = 256 << 10;
 
@@ -38,10 +38,7 @@ final class BodyReader {
     private static final int MAX_TXN_GROWTH = 64 << 10;
     private static final long GRACE_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /**
-     * The minimum average rate at which a client must send the body once the grace period has
-     * ended.
-     */
+    /** The minimum average rate at which a client must send the body once the grace period has ended. */
     private static final long MIN_BYTES_PER_SECOND = 1024;
 
     private final Limits limits;
@@ -58,8 +55,8 @@ final class BodyReader {
     }
 
     /**
-     * Returns whether the request may have a body. An HTTP/2 request without {@code Content-Length}
-     * is assumed to have one.
+     * Returns whether the request may have a body. An HTTP/2 request without {@code Content-Length} is assumed to have
+     * one.
      */
     static boolean hasBody(Request request) {
         long contentLength = contentLength(request);
@@ -70,14 +67,13 @@ final class BodyReader {
     }
 
     /**
-     * Drains the body of a request that was rejected based on its headers. Otherwise, a client that
-     * is still sending the body would see a closed connection instead of the response.
+     * Drains the body of a request that was rejected based on its headers. Otherwise, a client that is still sending
+     * the body would see a closed connection instead of the response.
      *
      * @return whether the connection can be kept open
      */
     static boolean drain(Request request) {
-        if (request.getHeaders().contains(HttpHeader.EXPECT)
-                || contentLength(request) > MAX_DRAINED_BYTES) {
+        if (request.getHeaders().contains(HttpHeader.EXPECT) || contentLength(request) > MAX_DRAINED_BYTES) {
             return false;
         }
         long deadlineNanos = System.nanoTime() + GRACE_PERIOD_NANOS;
@@ -99,8 +95,8 @@ final class BodyReader {
     /**
      * Reads the whole body. Its buffer grows as bytes arrive, and is charged to the connection.
      *
-     * @throws ApiException if the body is too large or too slow, or the token is denied. Part of
-     *     the body may remain unread.
+     * @throws ApiException if the body is too large or too slow, or the token is denied. Part of the body may remain
+     *     unread.
      */
     byte[] read(Request request, Routed routed, RequestMemory memory) throws IOException {
         Route route = routed.route();
@@ -140,9 +136,7 @@ final class BodyReader {
             long nanosAfterGrace = System.nanoTime() - startNanos - GRACE_PERIOD_NANOS;
             if (nanosAfterGrace > 0
                     && total != contentLength
-                    && total
-                            < TimeUnit.NANOSECONDS.toSeconds(nanosAfterGrace)
-                                    * MIN_BYTES_PER_SECOND) {
+                    && total < TimeUnit.NANOSECONDS.toSeconds(nanosAfterGrace) * MIN_BYTES_PER_SECOND) {
                 throw tooSlow();
             }
         }
@@ -160,14 +154,12 @@ final class BodyReader {
     }
 
     /**
-     * Estimates the size of a body after decoding. Only a transaction is assumed to grow. The agent
-     * fills in the omitted fields of each operation and serializes the transaction again, which can
-     * make a short body many times larger.
+     * Estimates the size of a body after decoding. Only a transaction is assumed to grow. The agent fills in the
+     * omitted fields of each operation and serializes the transaction again, which can make a short body many times
+     * larger.
      */
     static long decodedSize(Route route, long bytes) {
-        return route.is(RouteFlag.TXN_BODY)
-                ? bytes + Math.min(TXN_GROWTH_FACTOR * bytes, MAX_TXN_GROWTH)
-                : bytes;
+        return route.is(RouteFlag.TXN_BODY) ? bytes + Math.min(TXN_GROWTH_FACTOR * bytes, MAX_TXN_GROWTH) : bytes;
     }
 
     private static int read(InputStream in, byte[] buffer, int offset) throws IOException {
@@ -183,8 +175,7 @@ final class BodyReader {
 
     private static ApiException tooSlow() {
         return new ApiException(
-                ApiException.Kind.SLOW,
-                "Timed out reading the request body: the client is sending too slowly");
+                ApiException.Kind.SLOW, "Timed out reading the request body: the client is sending too slowly");
     }
 
     private int limit(Route route) {

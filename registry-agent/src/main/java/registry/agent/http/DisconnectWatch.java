@@ -15,19 +15,16 @@ import org.eclipse.jetty.util.Callback;
 /**
  * A detector for client disconnects during a blocking request.
  *
- * <p>Jetty does not read from an HTTP/1 connection while a request is being handled, so it would
- * not notice a FIN or RST until it writes the response. This class watches the socket for input
- * during that time. Any bytes that arrive belong to the next pipelined request and are passed to
- * the connection's buffer.
+ * <p>Jetty does not read from an HTTP/1 connection while a request is being handled, so it would not notice a FIN or
+ * RST until it writes the response. This class watches the socket for input during that time. Any bytes that arrive
+ * belong to the next pipelined request and are passed to the connection's buffer.
  */
 final class DisconnectWatch implements Callback {
     /**
-     * The exception with which {@code stop} cancels the pending read callback. Jetty cancels a
-     * callback by failing it, so the callback checks for this exception to distinguish a
-     * cancellation from a real disconnect.
+     * The exception with which {@code stop} cancels the pending read callback. Jetty cancels a callback by failing it,
+     * so the callback checks for this exception to distinguish a cancellation from a real disconnect.
      */
-    private static final Throwable RESPONSE_COMPLETED =
-            new Throwable("response completed", null, false, false) {};
+    private static final Throwable RESPONSE_COMPLETED = new Throwable("response completed", null, false, false) {};
 
     private static final int READ_BUFFER_BYTES = 4096;
 
@@ -49,8 +46,7 @@ final class DisconnectWatch implements Callback {
 
     private volatile boolean hasPipelined;
 
-    private DisconnectWatch(
-            Request request, RequestMemory memory, Runnable onDisconnect, Runnable onFull) {
+    private DisconnectWatch(Request request, RequestMemory memory, Runnable onDisconnect, Runnable onFull) {
         this.memory = memory;
         this.onFull = onFull;
         connection = request.getConnectionMetaData().getConnection();
@@ -60,16 +56,14 @@ final class DisconnectWatch implements Callback {
     }
 
     /**
-     * Starts watching an HTTP/1 connection. Must be called after the request's body has been read,
-     * and before the response is written. The actions must not block, and may be called after the
-     * response has been sent.
+     * Starts watching an HTTP/1 connection. Must be called after the request's body has been read, and before the
+     * response is written. The actions must not block, and may be called after the response has been sent.
      *
      * @param onDisconnect called when the client closes or half-closes the connection
-     * @param onFull called when pipelined requests have filled the buffer. A disconnect is then not
-     *     detected until the response is written.
+     * @param onFull called when pipelined requests have filled the buffer. A disconnect is then not detected until the
+     *     response is written.
      */
-    static void start(
-            Request request, RequestMemory memory, Runnable onDisconnect, Runnable onFull) {
+    static void start(Request request, RequestMemory memory, Runnable onDisconnect, Runnable onFull) {
         var watch = new DisconnectWatch(request, memory, onDisconnect, onFull);
         watch.keepPipelined();
         request.addHttpStreamWrapper(stream -> new StopOnCompletion(stream, watch));
@@ -105,8 +99,8 @@ final class DisconnectWatch implements Callback {
     }
 
     /**
-     * Stops watching the socket, so that Jetty can register its own read callback. This method is
-     * called when the response completes, before the connection reads its next request.
+     * Stops watching the socket, so that Jetty can register its own read callback. This method is called when the
+     * response completes, before the connection reads its next request.
      */
     synchronized void stop() {
         if (done) {
@@ -119,8 +113,8 @@ final class DisconnectWatch implements Callback {
     }
 
     /**
-     * Called when the connection becomes readable, because either pipelined data has arrived or the
-     * client has closed the connection.
+     * Called when the connection becomes readable, because either pipelined data has arrived or the client has closed
+     * the connection.
      */
     @Override
     public void succeeded() {
@@ -172,10 +166,7 @@ final class DisconnectWatch implements Callback {
         return false;
     }
 
-    /**
-     * A stream wrapper that stops the watch when the exchange ends, before the connection is
-     * reused.
-     */
+    /** A stream wrapper that stops the watch when the exchange ends, before the connection is reused. */
     private static final class StopOnCompletion extends HttpStream.Wrapper {
         private final DisconnectWatch watch;
 

@@ -29,8 +29,8 @@ import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 
 /**
- * The innermost middleware, which calls a route's handler. It checks ACL permissions first,
- * converts exceptions to error responses, and records the request latency.
+ * The innermost middleware, which calls a route's handler. It checks ACL permissions first, converts exceptions to
+ * error responses, and records the request latency.
  */
 final class Dispatcher {
     private static final Logger log = LoggerFactory.getLogger(Dispatcher.class);
@@ -52,38 +52,35 @@ final class Dispatcher {
     }
 
     /**
-     * Returns the response to a {@link RouteFlag#READ} request if it is available in memory, and
-     * otherwise null. Does not block.
+     * Returns the response to a {@link RouteFlag#READ} request if it is available in memory, and otherwise null. Does
+     * not block.
      */
-    @Nullable ApiResponse tryDispatch(Routed routed) {
+    @Nullable
+    ApiResponse tryDispatch(Routed routed) {
         return invoke(routed, routed.route().handler()::tryHandle);
     }
 
-    /**
-     * Calls the route's handler, which may block. Any exception is converted to an error response.
-     */
+    /** Calls the route's handler, which may block. Any exception is converted to an error response. */
     ApiResponse dispatch(Routed routed) {
         return dispatch(routed, () -> {});
     }
 
     /** Like {@link #dispatch(Routed)}, but runs an action between the ACL check and the handler. */
     ApiResponse dispatch(Routed routed, Runnable onAuthorized) {
-        return Objects.requireNonNull(
-                invoke(
-                        routed,
-                        request -> {
-                            onAuthorized.run();
-                            return routed.route().handler().handle(request);
-                        }));
+        return Objects.requireNonNull(invoke(routed, request -> {
+            onAuthorized.run();
+            return routed.route().handler().handle(request);
+        }));
     }
 
     /**
-     * A reference to one of a route handler's two methods: {@code handle}, which may block, or
-     * {@code tryHandle}, which must not.
+     * A reference to one of a route handler's two methods: {@code handle}, which may block, or {@code tryHandle}, which
+     * must not.
      */
     @FunctionalInterface
     private interface Call {
-        @Nullable ApiResponse dispatch(ApiRequest request) throws IOException, InterruptedException;
+        @Nullable
+        ApiResponse dispatch(ApiRequest request) throws IOException, InterruptedException;
     }
 
     private @Nullable ApiResponse invoke(Routed routed, Call call) {
@@ -146,8 +143,8 @@ final class Dispatcher {
     }
 
     /**
-     * Enforces the permissions that this agent checks locally. Also rejects a request for a remote
-     * datacenter if the route supports only the local one.
+     * Enforces the permissions that this agent checks locally. Also rejects a request for a remote datacenter if the
+     * route supports only the local one.
      */
     private void authorize(Routed routed) {
         ApiRequest request = routed.request();

@@ -24,9 +24,8 @@ final class Gzip {
     static final int STREAM_BYTES = 256 << 10;
 
     /**
-     * A cache of the most recently compressed bodies. A single change can wake many blocking
-     * queries that all return the same body, and the cache avoids compressing that body for each of
-     * them.
+     * A cache of the most recently compressed bodies. A single change can wake many blocking queries that all return
+     * the same body, and the cache avoids compressing that body for each of them.
      */
     private volatile List<Zipped> recent = List.of();
 
@@ -37,8 +36,7 @@ final class Gzip {
     /** Returns whether the client accepts gzip and the response is not already compressed. */
     static boolean isAccepted(Request request, ApiResponse response) {
         return !String.valueOf(response.contentType()).endsWith("gzip")
-                && ApiResponse.isAccepted(
-                        request.getHeaders().get(HttpHeader.ACCEPT_ENCODING), "gzip");
+                && ApiResponse.isAccepted(request.getHeaders().get(HttpHeader.ACCEPT_ENCODING), "gzip");
     }
 
     @SuppressWarnings("ReferenceEquality")
@@ -58,10 +56,9 @@ final class Gzip {
         if (plain.length > MAX_RECENT_BYTES) {
             return zipped;
         }
-        recent =
-                Stream.concat(Stream.of(new Zipped(plain, zipped)), recent.stream())
-                        .limit(3)
-                        .toList();
+        recent = Stream.concat(Stream.of(new Zipped(plain, zipped)), recent.stream())
+                .limit(3)
+                .toList();
         return zipped;
     }
 

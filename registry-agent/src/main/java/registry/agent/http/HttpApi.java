@@ -41,8 +41,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 
 /**
- * The agent's HTTP API server, built on Jetty and Javalin. A request passes through this middleware
- * chain:
+ * The agent's HTTP API server, built on Jetty and Javalin. A request passes through this middleware chain:
  *
  * <ol>
  *   <li>{@link PerClientConnectionLimiter} enforces the connection limits.
@@ -94,22 +93,19 @@ public final class HttpApi implements AutoCloseable {
         routes = table.build();
         var router = new RequestRouter(routes, config, tokens, this::certificates);
         var dispatcher = new Dispatcher(routes, config, metrics, tokens);
-        connections =
-                new PerClientConnectionLimiter(
-                        config.http().limits().httpMaxConnsPerClient(),
-                        FileDescriptorLimit.share(9));
+        connections = new PerClientConnectionLimiter(
+                config.http().limits().httpMaxConnsPerClient(), FileDescriptorLimit.share(9));
         var writer = new ResponseWriter(config);
         jetty = createJetty();
-        var services =
-                new Exchange.Services(
-                        virtualThreads,
-                        new BodyReader(config.http().limits(), dispatcher),
-                        dispatcher,
-                        new JavalinRoutes(jetty, routes),
-                        writer,
-                        blockingQueries,
-                        writes,
-                        openStreams);
+        var services = new Exchange.Services(
+                virtualThreads,
+                new BodyReader(config.http().limits(), dispatcher),
+                dispatcher,
+                new JavalinRoutes(jetty, routes),
+                writer,
+                blockingQueries,
+                writes,
+                openStreams);
         jetty.setHandler(new RootHandler(router, connections, services));
         listeners = new HttpListeners(jetty, config, connections);
     }
@@ -122,9 +118,7 @@ public final class HttpApi implements AutoCloseable {
         // After a burst of requests, stop all threads that have been idle for a minute. By default,
         // Jetty stops only one idle thread per minute.
         threads.setMaxEvictCount(Integer.MAX_VALUE);
-        var buffers =
-                new ArrayByteBufferPool(
-                        0, -1, -1, Integer.MAX_VALUE, MAX_POOLED_BYTES, MAX_POOLED_BYTES);
+        var buffers = new ArrayByteBufferPool(0, -1, -1, Integer.MAX_VALUE, MAX_POOLED_BYTES, MAX_POOLED_BYTES);
         var jetty = new Server(threads, null, buffers);
         jetty.setErrorHandler(this::writeError);
         // At this limit, new connections are not accepted until others close.
@@ -138,8 +132,8 @@ public final class HttpApi implements AutoCloseable {
     }
 
     /**
-     * Starts listening on all configured addresses. Port 0 selects a free port. Also starts the
-     * {@link AclCache}, which the caller must close.
+     * Starts listening on all configured addresses. Port 0 selects a free port. Also starts the {@link AclCache}, which
+     * the caller must close.
      *
      * @throws IOException if an address is in use or cannot be bound
      */
@@ -205,10 +199,7 @@ public final class HttpApi implements AutoCloseable {
         virtualThreads.shutdownNow();
     }
 
-    /**
-     * Writes the response for an error that Jetty handles, such as a malformed request or oversized
-     * headers.
-     */
+    /** Writes the response for an error that Jetty handles, such as a malformed request or oversized headers. */
     private boolean writeError(Request request, Response response, Callback callback) {
         if (DisconnectWatch.isHttp2(request)) {
             // The request may not have reached the RootHandler, and flow control can delay this
@@ -216,8 +207,7 @@ public final class HttpApi implements AutoCloseable {
             var _ = new RequestMemory(connections, request);
         }
         int status = response.getStatus();
-        if (status == HttpStatus.HTTP_VERSION_NOT_SUPPORTED_505
-                || status == HttpStatus.NOT_IMPLEMENTED_501) {
+        if (status == HttpStatus.HTTP_VERSION_NOT_SUPPORTED_505 || status == HttpStatus.NOT_IMPLEMENTED_501) {
             // The request uses an HTTP version or feature that Jetty does not support. Report this
             // as a client error instead of a server error.
             status = HttpStatus.BAD_REQUEST_400;

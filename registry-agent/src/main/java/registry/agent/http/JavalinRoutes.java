@@ -29,26 +29,25 @@ import registry.rpc.ApiResponse;
 import registry.rpc.Header;
 
 /**
- * The Javalin application that calls the handlers of {@linkplain Route#isOrdinary ordinary} routes
- * and writes their responses. A route is ordinary unless it reads the replicated state, supports
- * blocking queries or is called very frequently.
+ * The Javalin application that calls the handlers of {@linkplain Route#isOrdinary ordinary} routes and writes their
+ * responses. A route is ordinary unless it reads the replicated state, supports blocking queries or is called very
+ * frequently.
  *
- * <p>Javalin and the servlet layer are started lazily, on the first request for an ordinary route.
- * This shortens startup, and many agents never need them.
+ * <p>Javalin and the servlet layer are started lazily, on the first request for an ordinary route. This shortens
+ * startup, and many agents never need them.
  */
 final class JavalinRoutes extends ContainerLifeCycle {
     private static final String CALL_ATTRIBUTE = "registry.call";
 
     /**
-     * The objects that {@code serve} passes to the Javalin handler in the request attribute {@link
-     * #CALL_ATTRIBUTE}: the route, its handler and the underlying Jetty response.
+     * The objects that {@code serve} passes to the Javalin handler in the request attribute {@link #CALL_ATTRIBUTE}:
+     * the route, its handler and the underlying Jetty response.
      */
     private record Call(Route route, Supplier<ApiResponse> handler, AbortableResponse response) {}
 
     /**
-     * A response wrapper that fails all writes after the response has been aborted. Without it,
-     * Javalin would end the response normally, and the client could not detect that the body is
-     * truncated.
+     * A response wrapper that fails all writes after the response has been aborted. Without it, Javalin would end the
+     * response normally, and the client could not detect that the body is truncated.
      */
     private static final class AbortableResponse extends Response.Wrapper {
         private volatile @Nullable Exception abortCause;
@@ -84,12 +83,7 @@ final class JavalinRoutes extends ContainerLifeCycle {
      *
      * @param call the function that invokes the route's handler
      */
-    void serve(
-            Request request,
-            Response response,
-            Callback callback,
-            Route route,
-            Supplier<ApiResponse> call)
+    void serve(Request request, Response response, Callback callback, Route route, Supplier<ApiResponse> call)
             throws Exception {
         var abortable = new AbortableResponse(request, response);
         request.setAttribute(CALL_ATTRIBUTE, new Call(route, call, abortable));
@@ -110,8 +104,7 @@ final class JavalinRoutes extends ContainerLifeCycle {
     private ServletContextHandler startContext() {
         var starting = new ServletContextHandler();
         starting.setServer(server);
-        starting.addServlet(
-                new ServletHolder(Javalin.create(this::configure).javalinServlet()), "/*");
+        starting.addServlet(new ServletHolder(Javalin.create(this::configure).javalinServlet()), "/*");
         addManaged(starting);
         return starting;
     }
@@ -128,9 +121,7 @@ final class JavalinRoutes extends ContainerLifeCycle {
         for (Route route : routes.all()) {
             if (route.isOrdinary()) {
                 config.routes.addHttpHandler(
-                        HandlerType.findOrCreate(route.method()),
-                        route.path(),
-                        JavalinRoutes::handle);
+                        HandlerType.findOrCreate(route.method()), route.path(), JavalinRoutes::handle);
             }
         }
         config.routes.exception(Exception.class, JavalinRoutes::fail);
@@ -151,10 +142,7 @@ final class JavalinRoutes extends ContainerLifeCycle {
         if (result.contentType() != null) {
             // Set the header directly to match Consul exactly. The servlet layer would remove the
             // space before "charset".
-            call(context)
-                    .response()
-                    .getHeaders()
-                    .put(HttpHeader.CONTENT_TYPE, result.contentType());
+            call(context).response().getHeaders().put(HttpHeader.CONTENT_TYPE, result.contentType());
         }
         for (Header header : result.headers()) {
             response.addHeader(header.name(), header.value());
@@ -167,8 +155,8 @@ final class JavalinRoutes extends ContainerLifeCycle {
     }
 
     /**
-     * Handles a failure while writing a response. If the headers have already been sent, aborts the
-     * response. Otherwise sends an error response.
+     * Handles a failure while writing a response. If the headers have already been sent, aborts the response. Otherwise
+     * sends an error response.
      */
     private static void fail(Exception cause, Context context) {
         try {

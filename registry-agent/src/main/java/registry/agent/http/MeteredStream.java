@@ -6,8 +6,8 @@ import org.apache.commons.io.function.IOSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The stream of a large response, which charges what it holds to the connection. It opens its
- * target with the first bytes, so a response that still waits for a server holds no buffers.
+ * The stream of a large response, which charges what it holds to the connection. It opens its target with the first
+ * bytes, so a response that still waits for a server holds no buffers.
  */
 final class MeteredStream extends OutputStream {
     private final RequestMemory memory;

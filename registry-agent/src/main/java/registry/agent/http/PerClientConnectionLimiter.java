@@ -19,15 +19,14 @@ import registry.common.limit.MemoryBudget;
 import registry.rpc.ApiResponse;
 
 /**
- * The limiter that enforces {@code limits.http_max_conns_per_client}. Requests on excess
- * connections get status 429. With HTTP/2, each concurrent request counts as a connection. When the
- * total connection limit is reached or {@link MemoryBudget#CONNECTIONS} is full, a {@link
- * ConnectionLimiter} closes connections.
+ * The limiter that enforces {@code limits.http_max_conns_per_client}. Requests on excess connections get status 429.
+ * With HTTP/2, each concurrent request counts as a connection. When the total connection limit is reached or
+ * {@link MemoryBudget#CONNECTIONS} is full, a {@link ConnectionLimiter} closes connections.
  */
 final class PerClientConnectionLimiter implements ConnectionMemory {
     /**
-     * The idle timeout of a connection that exceeds the client's limit. The timeout gives the
-     * client time to send a request and receive the 429 response.
+     * The idle timeout of a connection that exceeds the client's limit. The timeout gives the client time to send a
+     * request and receive the 429 response.
      */
     private static final long REJECTED_IDLE_TIMEOUT_MILLIS = 2_000;
 
@@ -40,8 +39,8 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
     /**
      * An open connection.
      *
-     * @param client stored here because Jetty no longer reports it after the connection has closed.
-     *     A Unix socket has the wildcard address.
+     * @param client stored here because Jetty no longer reports it after the connection has closed. A Unix socket has
+     *     the wildcard address.
      * @param closeListeners the actions that end the connection's requests
      */
     private record Open(InetAddress client, Set<Runnable> closeListeners) {}
@@ -64,11 +63,10 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
      */
     PerClientConnectionLimiter(int limit, int maxTotal) {
         this.limit = limit;
-        open =
-                MemoryBudget.CONNECTIONS.newLimiter(
-                        maxTotal,
-                        Integer.MAX_VALUE,
-                        connection -> connection.getEndPoint().close());
+        open = MemoryBudget.CONNECTIONS.newLimiter(
+                maxTotal,
+                Integer.MAX_VALUE,
+                connection -> connection.getEndPoint().close());
     }
 
     /** Changes the limit for new connections and requests. */
@@ -132,10 +130,11 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
     }
 
     /**
-     * Returns a 429 response if the client is over its limit, and otherwise null. The limit counts
-     * concurrent requests for HTTP/2, and connections for HTTP/1.
+     * Returns a 429 response if the client is over its limit, and otherwise null. The limit counts concurrent requests
+     * for HTTP/2, and connections for HTTP/1.
      */
-    @Nullable ApiResponse checkLimit(Request request) {
+    @Nullable
+    ApiResponse checkLimit(Request request) {
         ConnectionMetaData metaData = request.getConnectionMetaData();
         Connection connection = metaData.getConnection();
         Open known = connections.get(connection);
@@ -144,10 +143,9 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
         }
         InetAddress client = known.client();
         open.touch(client, connection);
-        boolean tooMany =
-                metaData.getHttpVersion() == HttpVersion.HTTP_2
-                        ? addRequest(request, client)
-                        : !rejected.isEmpty() && rejected.contains(connection);
+        boolean tooMany = metaData.getHttpVersion() == HttpVersion.HTTP_2
+                ? addRequest(request, client)
+                : !rejected.isEmpty() && rejected.contains(connection);
         return tooMany
                 ? ApiResponse.text(
                                 429,
@@ -159,8 +157,8 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
     }
 
     /**
-     * Counts an HTTP/2 request toward the client's connection limit until the request completes. An
-     * HTTP/2 request uses as many resources as an HTTP/1.1 connection.
+     * Counts an HTTP/2 request toward the client's connection limit until the request completes. An HTTP/2 request uses
+     * as many resources as an HTTP/1.1 connection.
      *
      * @return whether the request exceeds the limit
      */

@@ -9,10 +9,9 @@ import org.eclipse.jetty.server.internal.HttpConnection;
 import registry.api.json.Strings;
 
 /**
- * The memory accounting of one HTTP request. The request, the part of its body that has arrived and
- * the part of its response that is waiting for the client are charged to its connection. A slow
- * client therefore delays nobody else, and loses its connection only when the budget for
- * connections is exhausted.
+ * The memory accounting of one HTTP request. The request, the part of its body that has arrived and the part of its
+ * response that is waiting for the client are charged to its connection. A slow client therefore delays nobody else,
+ * and loses its connection only when the budget for connections is exhausted.
  */
 final class RequestMemory {
 
@@ -20,8 +19,8 @@ final class RequestMemory {
     private static final int REQUEST_BYTES = 8 << 10;
 
     /**
-     * The memory per character of the URL. It exists in raw and decoded forms, in watches and in
-     * the forwarded request, with up to two bytes per character.
+     * The memory per character of the URL. It exists in raw and decoded forms, in watches and in the forwarded request,
+     * with up to two bytes per character.
      */
     private static final int BYTES_PER_URL_CHARACTER = 16;
 
@@ -91,8 +90,8 @@ final class RequestMemory {
     }
 
     /**
-     * Charges the buffers in which a large body or pipelined requests wait, once per request. An
-     * HTTP/2 connection charges each frame instead.
+     * Charges the buffers in which a large body or pipelined requests wait, once per request. An HTTP/2 connection
+     * charges each frame instead.
      */
     void chargeUnreadInput() {
         synchronized (this) {
@@ -101,10 +100,7 @@ final class RequestMemory {
             }
             isInputCharged = true;
         }
-        charge(
-                connection.getEndPoint() instanceof EndPoint.Wrapper
-                        ? TLS_INPUT_BYTES
-                        : INPUT_BYTES);
+        charge(connection.getEndPoint() instanceof EndPoint.Wrapper ? TLS_INPUT_BYTES : INPUT_BYTES);
     }
 
     private void complete() {

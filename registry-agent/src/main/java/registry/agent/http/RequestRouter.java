@@ -25,28 +25,24 @@ import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 
 /**
- * The routing middleware, which matches a request to a route before its body is read. It redirects
- * or rejects invalid paths and methods as Consul 1.9.8 does, and enforces the {@link
- * HttpAccessRules}.
+ * The routing middleware, which matches a request to a route before its body is read. It redirects or rejects invalid
+ * paths and methods as Consul 1.9.8 does, and enforces the {@link HttpAccessRules}.
  */
 final class RequestRouter {
     private static final ApiResponse BANNER = ApiResponse.text(200, "Consul Agent");
     private static final ApiResponse NOT_FOUND = ApiResponse.empty(404);
     private static final ApiResponse UI_DISABLED =
-            ApiResponse.text(
-                    404, "The web UI is disabled; to enable it, set ui_config { enabled = true }");
+            ApiResponse.text(404, "The web UI is disabled; to enable it, set ui_config { enabled = true }");
     private static final ApiResponse UNPRINTABLE = ApiResponse.empty(400);
 
     /**
-     * The response to a KV write with a non-canonical path. Such a write is rejected instead of
-     * redirected, because many clients drop the body when they follow a redirect and would store an
-     * empty value under a different key.
+     * The response to a KV write with a non-canonical path. Such a write is rejected instead of redirected, because
+     * many clients drop the body when they follow a redirect and would store an empty value under a different key.
      */
-    private static final ApiResponse NON_CANONICAL_KEY =
-            ApiResponse.text(
-                    400,
-                    "The key contains a path segment that is empty, \".\" or \"..\"; to use this "
-                            + "key anyway, send the header X-Registry-Path: exact");
+    private static final ApiResponse NON_CANONICAL_KEY = ApiResponse.text(
+            400,
+            "The key contains a path segment that is empty, \".\" or \"..\"; to use this "
+                    + "key anyway, send the header X-Registry-Path: exact");
 
     private static final ApiResponse BAD_PATH = ApiResponse.text(400, "Bad path encoding");
 
@@ -57,10 +53,7 @@ final class RequestRouter {
     private final Supplier<TlsFiles.@Nullable Loaded> httpsFiles;
 
     RequestRouter(
-            RouteTable routes,
-            AgentConfig config,
-            AclCache tokens,
-            Supplier<TlsFiles.@Nullable Loaded> httpsFiles) {
+            RouteTable routes, AgentConfig config, AclCache tokens, Supplier<TlsFiles.@Nullable Loaded> httpsFiles) {
         this.routes = routes;
         this.config = config;
         this.accessRules = new HttpAccessRules(config);
@@ -102,8 +95,7 @@ final class RequestRouter {
         if (path == null || !path.startsWith("/")) {
             return new Immediate(BAD_PATH);
         }
-        boolean isPrintable =
-                config.http().disableUnprintableCharFilter() || UrlCodec.isPrintable(path);
+        boolean isPrintable = config.http().disableUnprintableCharFilter() || UrlCodec.isPrintable(path);
         if (!(isPrintable && UrlCodec.isClean(path))
                 && !isRegistrationPath(path)
                 && !"exact".equals(info.headers.apply("X-Registry-Path"))) {
@@ -141,16 +133,14 @@ final class RequestRouter {
                 && files != null
                 && files.certificate() != null
                 && CertificateNames.covers(
-                        files.certificate(),
-                        AllowedHosts.normalize(HttpAccessRules.hostOf(info.headers)));
+                        files.certificate(), AllowedHosts.normalize(HttpAccessRules.hostOf(info.headers)));
     }
 
     /** Returns the ACL token of a request, or empty if it has none or its query is malformed. */
     private static Optional<String> sentToken(RequestInfo info) {
         try {
             QueryString query = QueryString.parse(info.query);
-            return Optional.ofNullable(query)
-                    .flatMap(parsed -> RequestTokenParser.parse(parsed, info.headers));
+            return Optional.ofNullable(query).flatMap(parsed -> RequestTokenParser.parse(parsed, info.headers));
         } catch (ApiException tooManyParameters) {
             return Optional.empty();
         }
@@ -158,24 +148,22 @@ final class RequestRouter {
 
     private RouteMatch route(RequestInfo info, String path) {
         if (info.isWrite() && accessRules.isCrossSite(info.headers)) {
-            return new Immediate(
-                    ApiResponse.text(403, "Cross-site write requests are not allowed"));
+            return new Immediate(ApiResponse.text(403, "Cross-site write requests are not allowed"));
         }
         RouteTable.Resource resource = routes.find(path);
         if (resource == null) {
             if (routes.lacksSlash(path)) {
                 return redirect(info, path + "/");
             }
-            return new Immediate(
-                    path.equals("/") ? BANNER : path.equals("/ui/") ? UI_DISABLED : NOT_FOUND);
+            return new Immediate(path.equals("/") ? BANNER : path.equals("/ui/") ? UI_DISABLED : NOT_FOUND);
         }
         return route(info, path, resource);
     }
 
     /**
-     * Returns whether the path belongs to the agent's service or check endpoints. These paths are
-     * exempt from normalization and from the filter for unprintable characters. The exemption lets
-     * clients deregister a service or check regardless of the characters in its ID.
+     * Returns whether the path belongs to the agent's service or check endpoints. These paths are exempt from
+     * normalization and from the filter for unprintable characters. The exemption lets clients deregister a service or
+     * check regardless of the characters in its ID.
      */
     private static boolean isRegistrationPath(String path) {
         return path.startsWith("/v1/agent/service/") || path.startsWith("/v1/agent/check/");
@@ -193,8 +181,7 @@ final class RequestRouter {
             return new Immediate(ApiResponse.empty(500));
         }
         if (accessRules.blocks(path)) {
-            return new Immediate(
-                    ApiResponse.text(403, "Endpoint is blocked by agent configuration"));
+            return new Immediate(ApiResponse.text(403, "Endpoint is blocked by agent configuration"));
         }
         if (method.equals("OPTIONS")) {
             return new Immediate(ApiResponse.empty(200).with("Allow", resource.allow()));
@@ -202,26 +189,24 @@ final class RequestRouter {
         Route route = resource.byMethod().get(method);
         if (route == null) {
             return new Immediate(
-                    ApiResponse.text(405, "method " + method + " not allowed")
-                            .with("Allow", resource.allow()));
+                    ApiResponse.text(405, "method " + method + " not allowed").with("Allow", resource.allow()));
         }
         if (info.isWrite() && !accessRules.mayWrite(info.client)) {
             return new Immediate(ApiResponse.text(403, "Access is restricted"));
         }
         boolean pretty = config.node().devMode() || query.has("pretty");
-        var request =
-                new ApiRequest(
-                        method,
-                        path,
-                        resource.restOf(path),
-                        query,
-                        info.headers,
-                        info.client,
-                        tokens.secret(query, info.headers),
-                        tokens.isEnabled() ? tokens : null,
-                        pretty,
-                        ApiRequest.NO_BODY,
-                        InputStream.nullInputStream());
+        var request = new ApiRequest(
+                method,
+                path,
+                resource.restOf(path),
+                query,
+                info.headers,
+                info.client,
+                tokens.secret(query, info.headers),
+                tokens.isEnabled() ? tokens : null,
+                pretty,
+                ApiRequest.NO_BODY,
+                InputStream.nullInputStream());
         try {
             RequestTarget.requireDefaultTenancy(request, route.is(RouteFlag.NAMESPACED));
         } catch (ApiException e) {

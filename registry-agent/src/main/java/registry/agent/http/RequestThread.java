@@ -14,13 +14,12 @@ import registry.common.limit.FairScheduler;
 import registry.common.task.Cancellation;
 
 /**
- * The virtual thread of one request. It enforces the rule that a request owns nothing after its
- * connection is gone.
+ * The virtual thread of one request. It enforces the rule that a request owns nothing after its connection is gone.
  *
- * <p>A request is <em>abandoned</em> when its connection closes or its HTTP/2 stream is reset. No
- * budget covers the connection's buffers from then on, and the request still references them. Its
- * thread is therefore interrupted wherever it waits, or does not start at all. Work that must
- * outlive the connection runs on another thread and must not reference Jetty's objects.
+ * <p>A request is <em>abandoned</em> when its connection closes or its HTTP/2 stream is reset. No budget covers the
+ * connection's buffers from then on, and the request still references them. Its thread is therefore interrupted
+ * wherever it waits, or does not start at all. Work that must outlive the connection runs on another thread and must
+ * not reference Jetty's objects.
  */
 final class RequestThread {
     /** The blocking part of a request, which must complete the request's callback or throw. */
@@ -58,8 +57,8 @@ final class RequestThread {
     }
 
     /**
-     * Runs a task on the request's thread, with fair scheduling between clients. The first call
-     * starts the thread. Only that thread may call this method again.
+     * Runs a task on the request's thread, with fair scheduling between clients. The first call starts the thread. Only
+     * that thread may call this method again.
      */
     void execute(Task task) {
         if (isScheduled) {
@@ -80,9 +79,8 @@ final class RequestThread {
 
     /** Runs a task for the same client on another thread, which continues after a disconnect. */
     void executeDetached(Runnable task) {
-        InetAddress client =
-                PerClientConnectionLimiter.addressOf(
-                        request.getConnectionMetaData().getRemoteSocketAddress());
+        InetAddress client = PerClientConnectionLimiter.addressOf(
+                request.getConnectionMetaData().getRemoteSocketAddress());
         FairScheduler.REQUESTS.execute(client == null ? "" : client, virtualThreads, task);
     }
 

@@ -15,14 +15,11 @@ import registry.common.acl.DefaultPolicy;
 import registry.rpc.ApiResponse;
 import registry.rpc.Header;
 
-/**
- * The middleware that writes an {@link ApiResponse} to Jetty, with the common headers and optional
- * compression.
- */
+/** The middleware that writes an {@link ApiResponse} to Jetty, with the common headers and optional compression. */
 final class ResponseWriter {
     /**
-     * The size of the largest in-memory body that is sent with {@code Content-Length}. Larger
-     * bodies are chunked, as in Go's server.
+     * The size of the largest in-memory body that is sent with {@code Content-Length}. Larger bodies are chunked, as in
+     * Go's server.
      */
     private static final int MAX_UNCHUNKED_BYTES = 2048;
 
@@ -32,21 +29,17 @@ final class ResponseWriter {
     private final Gzip gzip = new Gzip();
 
     /**
-     * The headers that are added to every API response, as in Consul 1.9.8. Error responses from
-     * Jetty's error handler do not have them.
+     * The headers that are added to every API response, as in Consul 1.9.8. Error responses from Jetty's error handler
+     * do not have them.
      */
     private final HttpFields commonHeaders;
 
     ResponseWriter(AgentConfig config) {
         HttpFields.Mutable fields = HttpFields.build();
-        config.http()
-                .responseHeaders()
-                .forEach((name, value) -> fields.add(new PreEncodedHttpField(name, value)));
+        config.http().responseHeaders().forEach((name, value) -> fields.add(new PreEncodedHttpField(name, value)));
         boolean deniesByDefault = config.acl().server().defaultPolicy() == DefaultPolicy.DENY;
         fields.add(new PreEncodedHttpField("Vary", "Accept-Encoding"));
-        fields.add(
-                new PreEncodedHttpField(
-                        "X-Consul-Default-Acl-Policy", deniesByDefault ? "deny" : "allow"));
+        fields.add(new PreEncodedHttpField("X-Consul-Default-Acl-Policy", deniesByDefault ? "deny" : "allow"));
         if (config.wan().translateAddrs()) {
             fields.add(new PreEncodedHttpField("X-Consul-Translate-Addresses", "true"));
         }
@@ -54,8 +47,8 @@ final class ResponseWriter {
     }
 
     /**
-     * Returns the response with a gzip-compressed body if the client accepts gzip and the body is
-     * large enough and not already compressed. Otherwise returns the response unchanged.
+     * Returns the response with a gzip-compressed body if the client accepts gzip and the body is large enough and not
+     * already compressed. Otherwise returns the response unchanged.
      */
     ApiResponse compress(Request request, ApiResponse result) {
         return result.body().length >= Gzip.MIN_BYTES && Gzip.isAccepted(request, result)
@@ -90,9 +83,7 @@ final class ResponseWriter {
         response.getHeaders().add(commonHeaders);
     }
 
-    /**
-     * Sets the status and the headers, except {@code Content-Length} and {@code Transfer-Encoding}.
-     */
+    /** Sets the status and the headers, except {@code Content-Length} and {@code Transfer-Encoding}. */
     private void setHeaders(Response response, ApiResponse result) {
         response.setStatus(result.status());
         addCommonHeaders(response);

@@ -14,9 +14,9 @@ import registry.api.duration.GoDuration;
 import registry.rpc.ApiResponse;
 
 /**
- * The entry point of the middleware chain. For each request, this handler either responds directly
- * with an error or a redirect, or starts an {@link Exchange}. It must not block, because it runs on
- * a selector thread that serves many connections.
+ * The entry point of the middleware chain. For each request, this handler either responds directly with an error or a
+ * redirect, or starts an {@link Exchange}. It must not block, because it runs on a selector thread that serves many
+ * connections.
  */
 final class RootHandler extends Handler.Abstract {
     private static final Logger log = LoggerFactory.getLogger(RootHandler.class);
@@ -25,10 +25,7 @@ final class RootHandler extends Handler.Abstract {
     private final PerClientConnectionLimiter connections;
     private final Exchange.Services services;
 
-    RootHandler(
-            RequestRouter router,
-            PerClientConnectionLimiter connections,
-            Exchange.Services services) {
+    RootHandler(RequestRouter router, PerClientConnectionLimiter connections, Exchange.Services services) {
         super(InvocationType.NON_BLOCKING);
         this.router = router;
         this.connections = connections;
@@ -36,8 +33,8 @@ final class RootHandler extends Handler.Abstract {
     }
 
     /**
-     * Writes an access log entry at DEBUG level when the request completes. The entry helps
-     * operators find the client that made an unexpected change.
+     * Writes an access log entry at DEBUG level when the request completes. The entry helps operators find the client
+     * that made an unexpected change.
      */
     private static void logAccess(Request request, Routed routed) {
         if (log.isDebugEnabled()) {
@@ -45,22 +42,19 @@ final class RootHandler extends Handler.Abstract {
             // For ACL endpoints, log the route's path instead of the request path, because legacy
             // clients put the token secret in the request path. A cloud auto-join entry may contain
             // a secret too.
-            boolean mayHaveSecret =
-                    routed.request().path().matches("(?s)/v1/(acl/|agent/join/.*=).*");
+            boolean mayHaveSecret = routed.request().path().matches("(?s)/v1/(acl/|agent/join/.*=).*");
             Request.addCompletionListener(
                     request,
-                    failure ->
-                            log.debug(
-                                    "request finished: method={} url={}{} from={}:{} latency={}",
-                                    request.getMethod(),
-                                    mayHaveSecret ? routed.route().path() : routed.request().path(),
-                                    query.isEmpty() ? "" : "?" + query,
-                                    Request.getRemoteAddr(request),
-                                    Request.getRemotePort(request),
-                                    GoDuration.format(
-                                            Duration.ofNanos(
-                                                    System.nanoTime()
-                                                            - request.getBeginNanoTime()))));
+                    failure -> log.debug(
+                            "request finished: method={} url={}{} from={}:{} latency={}",
+                            request.getMethod(),
+                            mayHaveSecret
+                                    ? routed.route().path()
+                                    : routed.request().path(),
+                            query.isEmpty() ? "" : "?" + query,
+                            Request.getRemoteAddr(request),
+                            Request.getRemotePort(request),
+                            GoDuration.format(Duration.ofNanos(System.nanoTime() - request.getBeginNanoTime()))));
         }
     }
 
@@ -72,9 +66,7 @@ final class RootHandler extends Handler.Abstract {
             services.writer().send(request, response, callback, rejection);
             return true;
         }
-        var thread =
-                new RequestThread(
-                        connections, services.virtualThreads(), request, response, callback);
+        var thread = new RequestThread(connections, services.virtualThreads(), request, response, callback);
         dispatch(router.route(request), request, response, callback, memory, thread);
         return true;
     }
@@ -88,20 +80,15 @@ final class RootHandler extends Handler.Abstract {
             RequestThread thread) {
         switch (routing) {
             case RouteMatch.Deferred(Supplier<RouteMatch> lookup) ->
-                    thread.execute(() ->
-                            dispatch(lookup.get(), request, response, callback, memory, thread));
-            case Immediate(ApiResponse result) when BodyReader.hasBody(request) ->
-                    thread.execute(() -> {
-                        boolean keepAlive = BodyReader.drain(request);
-                        services.writer()
-                                .send(
-                                        request,
-                                        response,
-                                        callback,
-                                        keepAlive ? result : result.with("Connection", "close"));
-                    });
-            case Immediate(ApiResponse result) ->
-                    services.writer().send(request, response, callback, result);
+                thread.execute(() -> dispatch(lookup.get(), request, response, callback, memory, thread));
+            case Immediate(ApiResponse result)
+            when BodyReader.hasBody(request) ->
+                thread.execute(() -> {
+                    boolean keepAlive = BodyReader.drain(request);
+                    services.writer()
+                            .send(request, response, callback, keepAlive ? result : result.with("Connection", "close"));
+                });
+            case Immediate(ApiResponse result) -> services.writer().send(request, response, callback, result);
             case Routed routed -> {
                 logAccess(request, routed);
                 new Exchange(services, request, response, callback, routed, memory, thread).start();

@@ -14,15 +14,9 @@ sealed interface RouteMatch {
     /** A result that depends on a blocking lookup, such as resolving the request's token. */
     record Deferred(Supplier<RouteMatch> lookup) implements RouteMatch {}
 
-    /**
-     * A request together with the route that it matched. The router creates it before the request
-     * body is read.
-     */
+    /** A request together with the route that it matched. The router creates it before the request body is read. */
     record Routed(Route route, ApiRequest request) implements RouteMatch {
-        /**
-         * Returns the key for per-client quotas: the IP address, or an empty string if there is
-         * none.
-         */
+        /** Returns the key for per-client quotas: the IP address, or an empty string if there is none. */
         Object client() {
             return Objects.requireNonNullElse(request.client(), "");
         }

@@ -1,6 +1,6 @@
 /**
- * The HTTP API server and its middleware, built on Jetty and Javalin. See {@link
- * registry.agent.http.HttpApi} for the request pipeline.
+ * The HTTP API server and its middleware, built on Jetty and Javalin. See {@link registry.agent.http.HttpApi} for the
+ * request pipeline.
  */
 @NullMarked
 package registry.agent.http;

@@ -4,9 +4,9 @@ import registry.common.acl.Authorizer;
 import registry.common.acl.Permission;
 
 /**
- * The party on whose behalf the local state is changed. Every method of {@link LocalTables} that
- * adds, replaces or removes a service or check takes one, and consults it while it holds the lock.
- * The permissions are therefore checked against the objects that are actually changed.
+ * The party on whose behalf the local state is changed. Every method of {@link LocalTables} that adds, replaces or
+ * removes a service or check takes one, and consults it while it holds the lock. The permissions are therefore checked
+ * against the objects that are actually changed.
  */
 sealed interface Authority {
     boolean allows(Permission permission);
@@ -28,8 +28,8 @@ sealed interface Authority {
     }
 
     /**
-     * The agent itself, which may change everything. It acts only when it loads definitions and
-     * when it deregisters a critical service.
+     * The agent itself, which may change everything. It acts only when it loads definitions and when it deregisters a
+     * critical service.
      */
     enum Agent implements Authority {
         INSTANCE;

@@ -97,26 +97,23 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
             } else if (!instances.isEmpty() || !results.isEmpty()) {
                 nodeId = readNodeId();
             }
-            return new Entries(
-                    view.node(), nodeId, instances, results, services.index(), checks.index());
+            return new Entries(view.node(), nodeId, instances, results, services.index(), checks.index());
         });
     }
 
     /**
-     * Reads the node's ID with {@code node:read}. An agent without {@code node:write} also needs
-     * the ID, because {@code service:write} is enough to remove the services of another agent.
+     * Reads the node's ID with {@code node:read}. An agent without {@code node:write} also needs the ID, because
+     * {@code service:write} is enough to remove the services of another agent.
      */
     private String readNodeId() throws InterruptedException {
         var withoutServices = Map.of("filter", List.of("ID == \"\""));
-        var query =
-                ServerRequest.of(CatalogEndpoint.NODE_SERVICES, node.get().node(), withoutServices);
+        var query = ServerRequest.of(CatalogEndpoint.NODE_SERVICES, node.get().node(), withoutServices);
         return Json.tree(servers.call(query).body()).path("Node").path("ID").asText();
     }
 
     /** Starts blocking queries that end when the entries differ from those that were read. */
     List<CompletableFuture<ApiResponse>> watch(Entries read, Duration maxWait) {
-        ServerRequest services =
-                query(AgentNodeEndpoint.SERVICES).waiting(read.servicesIndex(), maxWait);
+        ServerRequest services = query(AgentNodeEndpoint.SERVICES).waiting(read.servicesIndex(), maxWait);
         ServerRequest checks = query(AgentNodeEndpoint.CHECKS).waiting(read.checksIndex(), maxWait);
         return List.of(runner.start(() -> fetch(services)), runner.start(() -> fetch(checks)));
     }
@@ -126,8 +123,7 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
         try {
             return servers.call(query);
         } catch (ApiException e) {
-            if (e.kind() != ApiException.Kind.TOO_LARGE
-                    && e.kind() != ApiException.Kind.OVERLOADED) {
+            if (e.kind() != ApiException.Kind.TOO_LARGE && e.kind() != ApiException.Kind.OVERLOADED) {
                 throw e;
             }
             int maxBytes = Math.clamp(MemoryBudget.LOCAL_STATE.bytes() / 4, 0, 1 << 30);
@@ -144,39 +140,27 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
     }
 
     CompletableFuture<ApiResponse> send(CatalogWrite write) {
-        return runner.start(() ->
-                switch (write) {
-                    case CatalogWrite.Register register -> register(register);
-                    case CatalogWrite.Deregister deregister -> deregister(deregister);
-                });
+        return runner.start(() -> switch (write) {
+            case CatalogWrite.Register register -> register(register);
+            case CatalogWrite.Deregister deregister -> deregister(deregister);
+        });
     }
 
     private ApiResponse register(CatalogWrite.Register write) {
         // The servers copy the tags from the service.
-        List<HealthCheck> checks =
-                write.checks().stream()
-                        .map(check -> check.with(c -> c.serviceTags = List.of()))
-                        .toList();
-        var registration =
-                CatalogRegistration.on(write.node(), write.service(), checks, !write.updatesNode());
-        return TokenContext.as(
-                write.token(), () -> servers.write(AgentNodeEndpoint.REGISTER, registration));
+        List<HealthCheck> checks = write.checks().stream()
+                .map(check -> check.with(c -> c.serviceTags = List.of()))
+                .toList();
+        var registration = CatalogRegistration.on(write.node(), write.service(), checks, !write.updatesNode());
+        return TokenContext.as(write.token(), () -> servers.write(AgentNodeEndpoint.REGISTER, registration));
     }
 
     private ApiResponse deregister(CatalogWrite.Deregister write) {
         Node self = node.get();
-        ApiResponse response =
-                servers.write(
-                        CatalogEndpoint.DEREGISTER,
-                        new CatalogDeregistration(
-                                self.datacenter(),
-                                self.node(),
-                                write.serviceId(),
-                                write.checkId()));
-        log.info(
-                "deregistered from catalog: service=\"{}\" check=\"{}\"",
-                write.serviceId(),
-                write.checkId());
+        ApiResponse response = servers.write(
+                CatalogEndpoint.DEREGISTER,
+                new CatalogDeregistration(self.datacenter(), self.node(), write.serviceId(), write.checkId()));
+        log.info("deregistered from catalog: service=\"{}\" check=\"{}\"", write.serviceId(), write.checkId());
         return response;
     }
 }

@@ -25,8 +25,7 @@ sealed interface CatalogWrite {
             Node node,
             boolean updatesNode,
             @Nullable NodeService service,
-            List<HealthCheck> checks)
-            implements CatalogWrite {
+            List<HealthCheck> checks) implements CatalogWrite {
         static Register ofNode(Node node) {
             return new Register("", node, true, null, List.of());
         }
@@ -48,8 +47,8 @@ sealed interface CatalogWrite {
     }
 
     /**
-     * A deregistration with the agent's token, either of a service with its checks or of one check.
-     * The other ID is empty.
+     * A deregistration with the agent's token, either of a service with its checks or of one check. The other ID is
+     * empty.
      */
     record Deregister(String serviceId, String checkId) implements CatalogWrite {
         @Override

@@ -9,10 +9,7 @@ import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.server.state.Keys;
 
-/**
- * Helpers that assign check IDs and names. A definition that omits them gets the same defaults as
- * in Consul 1.9.8.
- */
+/** Helpers that assign check IDs and names. A definition that omits them gets the same defaults as in Consul 1.9.8. */
 public final class CheckIds {
     private CheckIds() {}
 
@@ -24,10 +21,7 @@ public final class CheckIds {
         return all;
     }
 
-    /**
-     * Returns the checks of a service, with the service ID set and with defaults for missing check
-     * IDs and names.
-     */
+    /** Returns the checks of a service, with the service ID set and with defaults for missing check IDs and names. */
     static List<CheckDefinition> ofService(ServiceDefinition service) {
         List<CheckDefinition> named = new ArrayList<>();
         boolean several = service.checks().size() > 1;
@@ -36,38 +30,32 @@ public final class CheckIds {
             number++;
             String id = "service:" + service.id() + (several ? ":" + number : "");
             String name = "Service '" + service.name() + "' check";
-            named.add(
-                    check.withIdentity(
-                            check.id().isEmpty() ? id : check.id(),
-                            check.name().isEmpty() ? name : check.name(),
-                            service.id()));
+            named.add(check.withIdentity(
+                    check.id().isEmpty() ? id : check.id(),
+                    check.name().isEmpty() ? name : check.name(),
+                    service.id()));
         }
         return named;
     }
 
     /**
-     * Returns a copy of a standalone check with its ID and name filled in. A missing ID defaults to
-     * the name, and a missing name defaults to the ID.
+     * Returns a copy of a standalone check with its ID and name filled in. A missing ID defaults to the name, and a
+     * missing name defaults to the ID.
      */
     static CheckDefinition withDefaults(CheckDefinition check) {
         String id = check.id().isEmpty() ? check.name() : check.id();
-        return check.withIdentity(
-                id, check.name().isEmpty() ? id : check.name(), check.serviceId());
+        return check.withIdentity(id, check.name().isEmpty() ? id : check.name(), check.serviceId());
     }
 
     /**
-     * Returns the ID to use for a check whose original ID is already used by another service or by
-     * the node. The result is {@code CHECK_ID@SERVICE_ID}, or {@code CHECK_ID@node} for a
-     * node-level check.
+     * Returns the ID to use for a check whose original ID is already used by another service or by the node. The result
+     * is {@code CHECK_ID@SERVICE_ID}, or {@code CHECK_ID@node} for a node-level check.
      */
     static String qualifiedId(CheckDefinition check) {
         return check.id() + ownerSuffix(check);
     }
 
-    /**
-     * Returns the ID from the original definition, without the suffix that {@link #qualifiedId}
-     * adds.
-     */
+    /** Returns the ID from the original definition, without the suffix that {@link #qualifiedId} adds. */
     static String originalId(CheckDefinition check) {
         String suffix = ownerSuffix(check);
         return check.id().endsWith(suffix)
@@ -81,11 +69,9 @@ public final class CheckIds {
      * @throws ApiException BAD_REQUEST if the ID is reserved
      */
     static void requireUnreserved(String id) {
-        if (HealthCheck.isBuiltInNodeCheck(id)
-                || HealthCheck.isMaintenance(Keys.fold(id))) {
+        if (HealthCheck.isBuiltInNodeCheck(id) || HealthCheck.isMaintenance(Keys.fold(id))) {
             throw ApiException.badRequest(
-                    "Invalid check: Check ID \"%s\" is reserved for built-in checks: use another ID",
-                    id);
+                    "Invalid check: Check ID \"%s\" is reserved for built-in checks: use another ID", id);
         }
     }
 

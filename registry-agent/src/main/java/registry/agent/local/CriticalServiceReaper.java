@@ -22,8 +22,7 @@ final class CriticalServiceReaper {
     /**
      * Creates a reaper that does nothing until it is started.
      *
-     * @param deregister applies {@link #removeIfDue} as a change, and returns whether the service
-     *     was removed
+     * @param deregister applies {@link #removeIfDue} as a change, and returns whether the service was removed
      */
     CriticalServiceReaper(LocalTables localTables, Clock clock, Predicate<LocalCheck> deregister) {
         this.localTables = localTables;
@@ -55,15 +54,14 @@ final class CriticalServiceReaper {
     }
 
     /**
-     * Removes the service of a check that has been critical for longer than its limit, and returns
-     * null otherwise. The caller holds the {@link LocalTables} lock, so the service ID cannot have
-     * passed to another service since the decision.
+     * Removes the service of a check that has been critical for longer than its limit, and returns null otherwise. The
+     * caller holds the {@link LocalTables} lock, so the service ID cannot have passed to another service since the
+     * decision.
      */
-    @Nullable ChangeSet removeIfDue(LocalCheck check) {
+    @Nullable
+    ChangeSet removeIfDue(LocalCheck check) {
         Duration limit = limit(check);
-        return limit != null
-                        && !check.isRemoved()
-                        && check.failingNanos(clock.nanos()) > limit.toNanos()
+        return limit != null && !check.isRemoved() && check.failingNanos(clock.nanos()) > limit.toNanos()
                 ? localTables.removeService(Authority.Agent.INSTANCE, check.definition.serviceId())
                 : null;
     }

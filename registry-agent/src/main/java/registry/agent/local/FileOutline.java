@@ -10,10 +10,9 @@ import registry.agent.local.LocalState.Source;
 import registry.common.util.Sha256;
 
 /**
- * The services and checks from configuration files that the agent is running. A restart compares
- * the files with this outline, as a reload compares them with the tables. Definitions can contain
- * secrets, so the outline has only their digests. The component names are part of the storage
- * format.
+ * The services and checks from configuration files that the agent is running. A restart compares the files with this
+ * outline, as a reload compares them with the tables. Definitions can contain secrets, so the outline has only their
+ * digests. The component names are part of the storage format.
  *
  * @param services the services by lowercase ID
  */
@@ -42,8 +41,7 @@ record FileOutline(Map<String, Service> services, List<Check> checks) {
                 services,
                 tables.allChecks().stream()
                         .filter(check -> check.source == Source.FILE)
-                        .map(check ->
-                                new Check(check.id(), check.definition.serviceId(), check.digest()))
+                        .map(check -> new Check(check.id(), check.definition.serviceId(), check.digest()))
                         .toList());
     }
 

@@ -17,14 +17,14 @@ import registry.common.task.Clock;
  *                                   endRead
  * </pre>
  *
- * <p>The first full sync is due at {@link #start}, and each later one at the earliest of these
- * times. If that time passes during a read, the sync is due when the read ends.
+ * <p>The first full sync is due at {@link #start}, and each later one at the earliest of these times. If that time
+ * passes during a read, the sync is due when the read ends.
  *
  * <ul>
  *   <li>Four to five minutes after the previous read began.
  *   <li>A time that {@link #requestWithin} has set since then.
- *   <li>One second after the {@linkplain #onCatalogChanged catalog changed}. Each write of this
- *       agent restarts this delay, up to a total of five seconds.
+ *   <li>One second after the {@linkplain #onCatalogChanged catalog changed}. Each write of this agent restarts this
+ *       delay, up to a total of five seconds.
  * </ul>
  */
 final class FullSyncSchedule {
@@ -83,9 +83,7 @@ final class FullSyncSchedule {
         catalogChangedNanos = null;
     }
 
-    /**
-     * Ends a successful or failed read, and returns the writes that were acknowledged during it.
-     */
+    /** Ends a successful or failed read, and returns the writes that were acknowledged during it. */
     List<CatalogWrite> endRead() {
         state = State.WAITING;
         List<CatalogWrite> writes = List.copyOf(writesDuringRead);
@@ -111,9 +109,8 @@ final class FullSyncSchedule {
     }
 
     /**
-     * Ensures that {@code wake} runs no later than when the next full sync is due. Returning the
-     * delay from the loop's step would instead replace the timer, and wake the timer thread, twice
-     * for each registration.
+     * Ensures that {@code wake} runs no later than when the next full sync is due. Returning the delay from the loop's
+     * step would instead replace the timer, and wake the timer thread, twice for each registration.
      */
     void wakeWhenDue(long now, Runnable wake) {
         if (state != State.WAITING) {
@@ -131,11 +128,10 @@ final class FullSyncSchedule {
         if (catalogChangedNanos == null) {
             return deadlineNanos;
         }
-        long debounce =
-                Math.clamp(
-                        lastWriteNanos - catalogChangedNanos + DEBOUNCE_DELAY.toNanos(),
-                        DEBOUNCE_DELAY.toNanos(),
-                        MAX_DEBOUNCE_DELAY.toNanos());
+        long debounce = Math.clamp(
+                lastWriteNanos - catalogChangedNanos + DEBOUNCE_DELAY.toNanos(),
+                DEBOUNCE_DELAY.toNanos(),
+                MAX_DEBOUNCE_DELAY.toNanos());
         return earlier(deadlineNanos, catalogChangedNanos + debounce);
     }
 

@@ -16,12 +16,12 @@ final class LocalService {
     final TreeSet<String> checkIds = new TreeSet<>(LocalTables.ID_ORDER);
 
     /**
-     * The service as the agent API returns it. With {@code enable_tag_override}, the tags may come
-     * from the catalog.
+     * The service as the agent API returns it. With {@code enable_tag_override}, the tags may come from the catalog.
      */
     AgentService view;
 
-    @Nullable AgentService hashed;
+    @Nullable
+    AgentService hashed;
 
     /** The charge in {@link LocalMemory}, or 0 until it is needed. */
     long memoryBytes;
@@ -33,16 +33,16 @@ final class LocalService {
     }
 
     /**
-     * Returns whether a definition gives an ID to another service with another token. The new
-     * service does not inherit any checks, because the old token may have no permission for it.
+     * Returns whether a definition gives an ID to another service with another token. The new service does not inherit
+     * any checks, because the old token may have no permission for it.
      */
     static boolean isTakeover(ServiceDefinition old, ServiceDefinition replacement) {
         return !old.name().equals(replacement.name()) && !old.token().equals(replacement.token());
     }
 
     /**
-     * Returns whether tags from the catalog remain valid when a file replaces this service: both
-     * definitions come from files, allow the override, and have the same name and tags.
+     * Returns whether tags from the catalog remain valid when a file replaces this service: both definitions come from
+     * files, allow the override, and have the same name and tags.
      */
     boolean keepsOverriddenTags(LocalService replacement) {
         return source == LocalState.Source.FILE

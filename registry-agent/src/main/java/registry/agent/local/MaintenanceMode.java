@@ -11,8 +11,8 @@ import registry.common.acl.Permission;
 import registry.server.rpc.FieldLimits;
 
 /**
- * Maintenance mode for the node or a service, implemented as a check that is always critical. The
- * agent recognizes this check by {@link Source#MAINTENANCE}, and readers of the catalog by its ID.
+ * Maintenance mode for the node or a service, implemented as a check that is always critical. The agent recognizes this
+ * check by {@link Source#MAINTENANCE}, and readers of the catalog by its ID.
  */
 final class MaintenanceMode {
     private static final String NO_REASON =
@@ -37,8 +37,7 @@ final class MaintenanceMode {
         }
         Permission permission = tables.writePermission(serviceId);
         authority.require(permission, service == null ? permission.name() : serviceId);
-        CheckDefinition check =
-                definition(service == null ? "" : service.definition.id(), reason);
+        CheckDefinition check = definition(service == null ? "" : service.definition.id(), reason);
         LocalCheck existing = tables.checkEntry(check.id());
         if (!enable) {
             return existing == null ? null : tables.removeCheck(authority, check.id());
@@ -46,39 +45,32 @@ final class MaintenanceMode {
         if (existing != null && existing.source == Source.MAINTENANCE) {
             return null;
         }
-        Runnable admission =
-                () -> {
-                    FieldLimits.check(ServiceMapper.healthCheck(check, "", null));
-                    memory.admitMaintenance(check);
-                };
+        Runnable admission = () -> {
+            FieldLimits.check(ServiceMapper.healthCheck(check, "", null));
+            memory.admitMaintenance(check);
+        };
         return tables.putCheck(new Registrant(authority, Source.MAINTENANCE, admission), check);
     }
 
     /**
-     * Returns the source of a check from the database. The check registration routes accept neither
-     * a maintenance ID nor a check without a type, so only this class can have stored both.
+     * Returns the source of a check from the database. The check registration routes accept neither a maintenance ID
+     * nor a check without a type, so only this class can have stored both.
      */
     static Source sourceOfStored(CheckDefinition check) {
-        return check.type().isEmpty() && HealthCheck.isMaintenance(check.id())
-                ? Source.MAINTENANCE
-                : Source.API;
+        return check.type().isEmpty() && HealthCheck.isMaintenance(check.id()) ? Source.MAINTENANCE : Source.API;
     }
 
     private static CheckDefinition definition(String serviceId, String reason) {
         String target = serviceId.isEmpty() ? "Node" : "Service";
         String id =
-                serviceId.isEmpty()
-                        ? HealthCheck.NODE_MAINTENANCE
-                        : HealthCheck.SERVICE_MAINTENANCE_PREFIX + serviceId;
-        String notes =
-                reason.isEmpty() ? NO_REASON.formatted(target.toLowerCase(Locale.ROOT)) : reason;
+                serviceId.isEmpty() ? HealthCheck.NODE_MAINTENANCE : HealthCheck.SERVICE_MAINTENANCE_PREFIX + serviceId;
+        String notes = reason.isEmpty() ? NO_REASON.formatted(target.toLowerCase(Locale.ROOT)) : reason;
         return Json.of(
                 CheckDefinition.class,
-                json ->
-                        json.put("ID", id)
-                                .put("Name", target + " Maintenance Mode")
-                                .put("Notes", notes)
-                                .put("ServiceID", serviceId)
-                                .put("Status", HealthCheck.CRITICAL));
+                json -> json.put("ID", id)
+                        .put("Name", target + " Maintenance Mode")
+                        .put("Notes", notes)
+                        .put("ServiceID", serviceId)
+                        .put("Status", HealthCheck.CRITICAL));
     }
 }

@@ -6,8 +6,8 @@ import registry.common.acl.Authorizer;
 /**
  * The party that registers a service or check, and the terms on which it does so.
  *
- * @param admission runs after the permissions have been checked and before anything is changed. It
- *     rejects the registration by throwing.
+ * @param admission runs after the permissions have been checked and before anything is changed. It rejects the
+ *     registration by throwing.
  */
 record Registrant(Authority authority, Source source, Runnable admission) {
     static final Registrant FILE = startup(Source.FILE);

@@ -3,8 +3,8 @@ package registry.agent.local;
 /** An observer of anti-entropy. Its methods run on the anti-entropy loop and must not block. */
 public interface SyncListener {
     /**
-     * Called once, when a full sync has first ended with the node in the catalog. The servers have
-     * then also accepted or rejected each local service.
+     * Called once, when a full sync has first ended with the node in the catalog. The servers have then also accepted
+     * or rejected each local service.
      */
     default void onNodeSynced() {}
 

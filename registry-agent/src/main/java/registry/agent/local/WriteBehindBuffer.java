@@ -15,12 +15,12 @@ import org.slf4j.LoggerFactory;
 import registry.common.os.DiskIo;
 
 /**
- * Writes rows to the database in the background, in the order in which they were submitted, so that
- * submitting rows never blocks on the disk. Thread-safe.
+ * Writes rows to the database in the background, in the order in which they were submitted, so that submitting rows
+ * never blocks on the disk. Thread-safe.
  *
- * <p>One batch is written at a time. Rows submitted in the meantime form the next batch, which
- * keeps only the last value of each key. While the disk hangs, the buffer therefore grows with the
- * number of keys and not with the number of check results.
+ * <p>One batch is written at a time. Rows submitted in the meantime form the next batch, which keeps only the last
+ * value of each key. While the disk hangs, the buffer therefore grows with the number of keys and not with the number
+ * of check results.
  */
 final class WriteBehindBuffer {
     private static final Logger log = LoggerFactory.getLogger(WriteBehindBuffer.class);
@@ -50,9 +50,8 @@ final class WriteBehindBuffer {
     }
 
     /**
-     * Adds rows to the next batch without blocking. The future completes with the database's
-     * sequence number once these rows and all earlier ones are written. The rows are not fsynced at
-     * that point.
+     * Adds rows to the next batch without blocking. The future completes with the database's sequence number once these
+     * rows and all earlier ones are written. The rows are not fsynced at that point.
      */
     synchronized CompletableFuture<Long> submit(Map<String, byte @Nullable []> rows) {
         Batch batch = next == null ? new Batch() : next;
@@ -99,10 +98,9 @@ final class WriteBehindBuffer {
     /**
      * Blocks until all submitted rows are written, or until the newest batch is {@code maxAge} old.
      *
-     * <p>The timeout starts when the batch is created, not when this method is called. While the
-     * disk hangs, new rows keep joining the same batch. Once that batch is older than {@code
-     * maxAge}, calls to this method no longer block. Calls block again after the disk has
-     * recovered.
+     * <p>The timeout starts when the batch is created, not when this method is called. While the disk hangs, new rows
+     * keep joining the same batch. Once that batch is older than {@code maxAge}, calls to this method no longer block.
+     * Calls block again after the disk has recovered.
      */
     void flushUnlessStalled(Duration maxAge) {
         Batch batch = newest();

@@ -1,7 +1,4 @@
-/**
- * The services and checks registered on this agent, their persistence, and anti-entropy with the
- * catalog.
- */
+/** The services and checks registered on this agent, their persistence, and anti-entropy with the catalog. */
 @NullMarked
 package registry.agent.local;
 

@@ -39,34 +39,31 @@ import registry.common.os.AsyncLogStream;
 import registry.common.task.Clock;
 
 /**
- * The logging setup, which by default writes Consul-style lines to stdout: {@code
- * 2026-11-22T11:59:59.556Z [INFO] agent.http: message: key=value}. Logback discovers this class as
- * its configurator, so no configuration file is read. Only warnings and errors are logged until
- * {@link #configure(Log)} is called.
+ * The logging setup, which by default writes Consul-style lines to stdout: {@code 2026-11-22T11:59:59.556Z [INFO]
+ * agent.http: message: key=value}. Logback discovers this class as its configurator, so no configuration file is read.
+ * Only warnings and errors are logged until {@link #configure(Log)} is called.
  */
 public final class AgentLog extends ContextAwareBase implements Configurator {
     public static final DateTimeFormatter TIME =
             DateTimeFormatter.ofPattern("yyyy-MM-dd'T'HH:mm:ss.SSS'Z'").withZone(ZoneOffset.UTC);
 
     /**
-     * The loggers that are enabled only at trace level. They log every failed message to an
-     * unreachable peer, which can happen many times per second.
+     * The loggers that are enabled only at trace level. They log every failed message to an unreachable peer, which can
+     * happen many times per second.
      */
-    private static final List<String> NOISY_LOGGERS =
-            List.of(
-                    "com.alipay.sofa.jraft.rpc.impl.AbstractClientService",
-                    "com.alipay.sofa.jraft.core.Replicator",
-                    "com.alipay.sofa.jraft.core.ReplicatorGroupImpl",
-                    // The transport's warnings are redundant, because the failure detector logs
-                    // unreachable members.
-                    "registry.agent.gossip.transport.GossipTcp");
+    private static final List<String> NOISY_LOGGERS = List.of(
+            "com.alipay.sofa.jraft.rpc.impl.AbstractClientService",
+            "com.alipay.sofa.jraft.core.Replicator",
+            "com.alipay.sofa.jraft.core.ReplicatorGroupImpl",
+            // The transport's warnings are redundant, because the failure detector logs
+            // unreachable members.
+            "registry.agent.gossip.transport.GossipTcp");
 
     /** The formats of the JRaft messages that {@link FailoverFilter} drops. */
-    static final Set<String> FAILOVER_ERRORS =
-            Set.of(
-                    "Fail to add a replicator, peer={}.",
-                    "Fail to add a learner replicator, peer={}.",
-                    "Node {} start the learner replicator failed, peer={}.");
+    static final Set<String> FAILOVER_ERRORS = Set.of(
+            "Fail to add a replicator, peer={}.",
+            "Fail to add a learner replicator, peer={}.",
+            "Node {} start the learner replicator failed, peer={}.");
 
     private static final String AGENT_LOGGER = "registry";
     private static final String JETTY = "org.eclipse.jetty";
@@ -75,8 +72,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     private static final String AWS_SDK = "software.amazon.awssdk";
 
     /**
-     * The logger for metrics dumps. Its output appears regardless of the configured log level,
-     * because a dump is written only at an operator's request.
+     * The logger for metrics dumps. Its output appears regardless of the configured log level, because a dump is
+     * written only at an operator's request.
      */
     private static final String METRICS_LOGGER = Metrics.class.getName();
 
@@ -127,8 +124,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * Requests that the log file be reopened before the next write. Call this after a tool such as
-     * logrotate has renamed the file. Does nothing if no log file is configured.
+     * Requests that the log file be reopened before the next write. Call this after a tool such as logrotate has
+     * renamed the file. Does nothing if no log file is configured.
      */
     public static void reopenFile() {
         var context = (LoggerContext) LoggerFactory.getILoggerFactory();
@@ -138,20 +135,18 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * Sets the level of the agent's loggers. Libraries are limited to warnings and errors unless
-     * the level is trace.
+     * Sets the level of the agent's loggers. Libraries are limited to warnings and errors unless the level is trace.
      */
     public static void setLevel(String level) {
         setLevel((LoggerContext) LoggerFactory.getILoggerFactory(), parse(level));
     }
 
     /**
-     * Streams each subsequent log line to a consumer until the returned handle is closed. Other
-     * outputs are not affected.
+     * Streams each subsequent log line to a consumer until the returned handle is closed. Other outputs are not
+     * affected.
      *
      * @param level a level name as in {@link Log}; may be more verbose than the configured level
-     * @param lines the consumer, which runs on the thread that logs the line. It must not block or
-     *     log.
+     * @param lines the consumer, which runs on the thread that logs the line. It must not block or log.
      */
     public static Closeable tap(String level, boolean json, Consumer<String> lines) {
         var context = (LoggerContext) LoggerFactory.getILoggerFactory();
@@ -187,8 +182,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * Updates the logger levels so that they are verbose enough for both the configured log level
-     * and all open log streams (see {@link #tap}).
+     * Updates the logger levels so that they are verbose enough for both the configured log level and all open log
+     * streams (see {@link #tap}).
      */
     private static synchronized void applyLevels(LoggerContext context) {
         Level configured = configured(context);
@@ -203,8 +198,7 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
             context.getLogger(logger).setLevel(threshold(logger, lowest));
         }
         for (String noisyLogger : NOISY_LOGGERS) {
-            context.getLogger(noisyLogger)
-                    .setLevel(lowest == Level.TRACE ? Level.DEBUG : Level.OFF);
+            context.getLogger(noisyLogger).setLevel(lowest == Level.TRACE ? Level.DEBUG : Level.OFF);
         }
         // The signer's debug output contains the session token.
         context.getLogger(AWS_SDK).setLevel(Level.OFF);
@@ -233,13 +227,10 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         if (logger.startsWith(RAFT) || logger.startsWith(GOSSIP)) {
             return selected == Level.TRACE ? Level.DEBUG : Level.ERROR;
         }
-        return selected.isGreaterOrEqual(Level.WARN) || selected == Level.TRACE
-                ? selected
-                : Level.WARN;
+        return selected.isGreaterOrEqual(Level.WARN) || selected == Level.TRACE ? selected : Level.WARN;
     }
 
-    private static void attach(
-            LoggerContext context, OutputStreamAppender<ILoggingEvent> appender, boolean json) {
+    private static void attach(LoggerContext context, OutputStreamAppender<ILoggingEvent> appender, boolean json) {
         var lines = new LayoutWrappingEncoder<ILoggingEvent>();
         lines.setCharset(StandardCharsets.UTF_8);
         lines.setLayout(new LineLayout(context, json));
@@ -251,9 +242,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * Maps a logger name to a Consul-style subsystem name. For example, {@code
-     * registry.agent.http.HttpApi} becomes {@code agent.http}, and a class in {@code
-     * registry.server.raft} becomes {@code agent.server.raft}.
+     * Maps a logger name to a Consul-style subsystem name. For example, {@code registry.agent.http.HttpApi} becomes
+     * {@code agent.http}, and a class in {@code registry.server.raft} becomes {@code agent.server.raft}.
      */
     static String subsystem(String logger) {
         int dot = logger.lastIndexOf('.');
@@ -265,16 +255,15 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * Wraps plain output, such as the startup banner or a library's message, in a JSON log line.
-     * Output that starts with a brace is returned unchanged, and blank output is dropped.
+     * Wraps plain output, such as the startup banner or a library's message, in a JSON log line. Output that starts
+     * with a brace is returned unchanged, and blank output is dropped.
      */
     public static byte[] jsonLine(byte[] text, boolean isStderr) {
         String message = new String(text, StandardCharsets.UTF_8).strip();
         if (message.isEmpty() || text[0] == '{') {
             return message.isEmpty() ? new byte[0] : text;
         }
-        Logger logger =
-                ((LoggerContext) LoggerFactory.getILoggerFactory()).getLogger(AgentLog.class);
+        Logger logger = ((LoggerContext) LoggerFactory.getILoggerFactory()).getLogger(AgentLog.class);
         Level level = isStderr ? Level.ERROR : Level.INFO;
         var event = new LoggingEvent("", logger, level, message, null, null);
         return line(event, true).getBytes(StandardCharsets.UTF_8);
@@ -318,25 +307,19 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         return trace.toString();
     }
 
-    /**
-     * Escapes control characters, so that untrusted text such as a service name cannot forge log
-     * lines.
-     */
+    /** Escapes control characters, so that untrusted text such as a service name cannot forge log lines. */
     static String escapeControlCharacters(String text) {
-        return CONTROL_CHARACTERS
-                .matcher(text)
-                .replaceAll(character ->
-                        switch (character.group()) {
-                            case "\n" -> "\\\\n";
-                            case "\r" -> "\\\\r";
-                            case "\t" -> "\\\\t";
-                            default -> "\\\\u%04x".formatted((int) character.group().charAt(0));
-                        });
+        return CONTROL_CHARACTERS.matcher(text).replaceAll(character -> switch (character.group()) {
+            case "\n" -> "\\\\n";
+            case "\r" -> "\\\\r";
+            case "\t" -> "\\\\t";
+            default -> "\\\\u%04x".formatted((int) character.group().charAt(0));
+        });
     }
 
     /**
-     * The layout for the console and the log file. It omits events below the configured level. Such
-     * events reach the layout while a log stream (see {@code tap}) uses a more verbose level.
+     * The layout for the console and the log file. It omits events below the configured level. Such events reach the
+     * layout while a log stream (see {@code tap}) uses a more verbose level.
      */
     private static final class LineLayout extends LayoutBase<ILoggingEvent> {
         private final boolean json;
@@ -354,10 +337,9 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     /**
-     * A filter that drops the errors that JRaft logs when a leader has no connection to a peer.
-     * These errors are expected in every failover, because the previous leader is down. They are
-     * also expected when a server is added before the leader has connected to it. At trace level,
-     * the filter lets them through.
+     * A filter that drops the errors that JRaft logs when a leader has no connection to a peer. These errors are
+     * expected in every failover, because the previous leader is down. They are also expected when a server is added
+     * before the leader has connected to it. At trace level, the filter lets them through.
      */
     private static final class FailoverFilter extends TurboFilter {
         @Override
@@ -368,11 +350,10 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
                 @Nullable String format,
                 Object @Nullable [] params,
                 @Nullable Throwable cause) {
-            boolean isExpected =
-                    level == Level.ERROR
-                            && format != null
-                            && logger.getName().startsWith(RAFT)
-                            && FAILOVER_ERRORS.contains(format);
+            boolean isExpected = level == Level.ERROR
+                    && format != null
+                    && logger.getName().startsWith(RAFT)
+                    && FAILOVER_ERRORS.contains(format);
             return isExpected && !logger.isDebugEnabled() ? FilterReply.DENY : FilterReply.NEUTRAL;
         }
     }
@@ -392,8 +373,7 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         protected void append(ILoggingEvent event) {
             String logger = event.getLoggerName();
             if (!event.getLevel().isGreaterOrEqual(threshold(logger, level))
-                    || (logger.startsWith(JETTY)
-                            && !event.getLevel().isGreaterOrEqual(Level.WARN))) {
+                    || (logger.startsWith(JETTY) && !event.getLevel().isGreaterOrEqual(Level.WARN))) {
                 return;
             }
             lines.accept(line(event, json));

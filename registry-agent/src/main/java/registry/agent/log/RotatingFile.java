@@ -19,10 +19,10 @@ import registry.common.os.DurableFiles;
 import registry.common.task.Clock;
 
 /**
- * A log file that is rotated by size and age. On rotation, {@code consul.log} is renamed to {@code
- * consul-NANOSECONDS.log}, using the current time, and the oldest files beyond the configured limit
- * are deleted. Each write must be one line. Source: Consul's documentation of {@code log_file},
- * {@code log_rotate_bytes}, {@code log_rotate_duration} and {@code log_rotate_max_files}.
+ * A log file that is rotated by size and age. On rotation, {@code consul.log} is renamed to
+ * {@code consul-NANOSECONDS.log}, using the current time, and the oldest files beyond the configured limit are deleted.
+ * Each write must be one line. Source: Consul's documentation of {@code log_file}, {@code log_rotate_bytes},
+ * {@code log_rotate_duration} and {@code log_rotate_max_files}.
  */
 final class RotatingFile extends OutputStream {
     private static final Logger log = LoggerFactory.getLogger(RotatingFile.class);
@@ -59,12 +59,14 @@ final class RotatingFile extends OutputStream {
         }
         length = Files.size(file);
         // An existing file keeps its age across restarts.
-        created = Files.readAttributes(file, BasicFileAttributes.class).creationTime().toInstant();
+        created = Files.readAttributes(file, BasicFileAttributes.class)
+                .creationTime()
+                .toInstant();
     }
 
     /**
-     * Returns the file for a {@code log_file} setting. A path that ends with a slash means {@code
-     * consul.log} in that directory, and {@code .log} is appended to a name without an extension.
+     * Returns the file for a {@code log_file} setting. A path that ends with a slash means {@code consul.log} in that
+     * directory, and {@code .log} is appended to a name without an extension.
      */
     static Path path(String logFile) {
         String path = logFile.endsWith("/") ? logFile + "consul" : logFile;
@@ -73,8 +75,8 @@ final class RotatingFile extends OutputStream {
     }
 
     /**
-     * Requests that the file be reopened before the next write. Call this method after another
-     * process, such as logrotate, has renamed the file.
+     * Requests that the file be reopened before the next write. Call this method after another process, such as
+     * logrotate, has renamed the file.
      */
     void requestReopen() {
         reopenRequested = true;
@@ -148,15 +150,14 @@ final class RotatingFile extends OutputStream {
     }
 
     private void deleteOldest(int keep) throws IOException {
-        Pattern rotatedName =
-                Pattern.compile(Pattern.quote(stem) + "-\\d{19}" + Pattern.quote(extension));
+        Pattern rotatedName = Pattern.compile(Pattern.quote(stem) + "-\\d{19}" + Pattern.quote(extension));
         List<Path> old;
         try (Stream<Path> all = Files.list(file.resolveSibling(""))) {
-            old =
-                    all.filter(path -> rotatedName.matcher(path.getFileName().toString()).matches())
-                            .sorted(Comparator.reverseOrder())
-                            .skip(keep)
-                            .toList();
+            old = all.filter(path ->
+                            rotatedName.matcher(path.getFileName().toString()).matches())
+                    .sorted(Comparator.reverseOrder())
+                    .skip(keep)
+                    .toList();
         }
         for (Path path : old) {
             Files.deleteIfExists(path);

@@ -7,15 +7,13 @@ import registry.agent.gossip.Membership;
 import registry.api.Member;
 
 /**
- * Gauges for the number of alive clients and servers in the cluster. On a server, they also report
- * the Raft indexes and whether this server is the leader.
+ * Gauges for the number of alive clients and servers in the cluster. On a server, they also report the Raft indexes and
+ * whether this server is the leader.
  *
  * @param stats supplies the sections of the {@code registry info} output
  */
 public record ClusterGauges(
-        Membership membership,
-        Supplier<SortedMap<String, SortedMap<String, String>>> stats,
-        String datacenter)
+        Membership membership, Supplier<SortedMap<String, SortedMap<String, String>>> stats, String datacenter)
         implements Metrics.Gauges {
     @Override
     public void read(Sink sink) {

@@ -6,8 +6,8 @@ import java.util.Objects;
 import registry.agent.gossip.protocol.GossipMetric;
 
 /**
- * The counters and summaries of gossip. Metrics that Consul lacks have the prefix {@code gossip}.
- * This class is thread-safe.
+ * The counters and summaries of gossip. Metrics that Consul lacks have the prefix {@code gossip}. This class is
+ * thread-safe.
  */
 public final class GossipMetrics {
     private final Map<GossipMetric, Series> series = new EnumMap<>(GossipMetric.class);

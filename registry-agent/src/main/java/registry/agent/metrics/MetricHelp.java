@@ -7,22 +7,18 @@ import registry.common.os.TextFiles;
 
 /** The help texts in {@code metrics.txt}, which are loaded at the first Prometheus scrape. */
 final class MetricHelp {
-    private static final Map<String, String> HELP_BY_NAME =
-            TextFiles.resource(MetricHelp.class, "metrics.txt")
-                    .lines()
-                    .filter(line -> !line.startsWith("#") && line.contains("|"))
-                    .map(line -> line.split("\\|", -1))
-                    .collect(
-                            Collectors.toMap(
-                                    columns -> columns[0].strip(), columns -> columns[3].strip()));
+    private static final Map<String, String> HELP_BY_NAME = TextFiles.resource(MetricHelp.class, "metrics.txt")
+            .lines()
+            .filter(line -> !line.startsWith("#") && line.contains("|"))
+            .map(line -> line.split("\\|", -1))
+            .collect(Collectors.toMap(columns -> columns[0].strip(), columns -> columns[3].strip()));
 
     private MetricHelp() {}
 
     /**
      * Returns the help text of a metric, or empty if the table does not list the metric.
      *
-     * @param fullName the name, optionally preceded by the prefix and the host name, both of which
-     *     can contain dots
+     * @param fullName the name, optionally preceded by the prefix and the host name, both of which can contain dots
      */
     static Optional<String> find(String fullName) {
         for (String name = fullName; ; ) {

@@ -18,11 +18,10 @@ import registry.agent.config.AgentConfig.Telemetry;
 import registry.common.task.Clock;
 
 /**
- * The registry of an agent's metrics, named as in Consul
- * (developer.hashicorp.com/consul/docs/agent/telemetry).
+ * The registry of an agent's metrics, named as in Consul (developer.hashicorp.com/consul/docs/agent/telemetry).
  *
- * <p>There is no background thread: a series rolls over to a new interval when it receives a value,
- * and gauges are read on demand. This class is thread-safe.
+ * <p>There is no background thread: a series rolls over to a new interval when it receives a value, and gauges are read
+ * on demand. This class is thread-safe.
  */
 public final class Metrics {
     private static final Logger log = LoggerFactory.getLogger(Metrics.class);
@@ -30,9 +29,9 @@ public final class Metrics {
     /** The length of a reporting interval, as in Consul. */
     static final long INTERVAL_MILLIS = 10_000;
 
-    private static final DateTimeFormatter TIME =
-            DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss '+0000 UTC'", Locale.ROOT)
-                    .withZone(ZoneOffset.UTC);
+    private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern(
+                    "yyyy-MM-dd HH:mm:ss '+0000 UTC'", Locale.ROOT)
+            .withZone(ZoneOffset.UTC);
     private static final double INTERVAL_SECONDS = INTERVAL_MILLIS / 1000.0;
 
     /**
@@ -44,9 +43,7 @@ public final class Metrics {
         @Override
         public int compareTo(Name other) {
             int order = text.compareTo(other.text);
-            return order != 0
-                    ? order
-                    : String.join("\0", labels).compareTo(String.join("\0", other.labels));
+            return order != 0 ? order : String.join("\0", labels).compareTo(String.join("\0", other.labels));
         }
 
         SortedMap<String, String> labelMap() {
@@ -143,8 +140,8 @@ public final class Metrics {
     }
 
     /**
-     * Returns a {@link #sample} that the Prometheus output always includes. Use it for rare events,
-     * because {@code increase()} misses the first value of a series that has just appeared.
+     * Returns a {@link #sample} that the Prometheus output always includes. Use it for rare events, because
+     * {@code increase()} misses the first value of a series that has just appeared.
      */
     Series permanentSample(String name) {
         permanentSamples.add(name(name));
@@ -169,7 +166,9 @@ public final class Metrics {
     private Series series(boolean quantiles) {
         // Keep the individual values only if they are needed. Prometheus needs them for quantiles,
         // and statsd receives a sample of them.
-        return new Series(clock, quantiles && (isPrometheusEnabled() || telemetry.targets().any()));
+        return new Series(
+                clock,
+                quantiles && (isPrometheusEnabled() || telemetry.targets().any()));
     }
 
     private Name name(String name, String... labels) {
@@ -185,13 +184,12 @@ public final class Metrics {
     }
 
     /**
-     * Returns the current gauges, and the counters and samples of the last completed interval.
-     * During the first interval after startup, returns the counters and samples collected so far.
+     * Returns the current gauges, and the counters and samples of the last completed interval. During the first
+     * interval after startup, returns the counters and samples collected so far.
      */
     public Report report() {
         long currentInterval = clock.millis() / INTERVAL_MILLIS;
-        long reportedInterval =
-                currentInterval == firstInterval ? currentInterval : currentInterval - 1;
+        long reportedInterval = currentInterval == firstInterval ? currentInterval : currentInterval - 1;
         return new Report(
                 TIME.format(Instant.ofEpochMilli(reportedInterval * INTERVAL_MILLIS)),
                 gauges(),
@@ -211,9 +209,8 @@ public final class Metrics {
     /**
      * A value to send to statsd.
      *
-     * @param type the statsd type: {@code g} for a gauge, {@code c} for a counter or {@code ms} for
-     *     a timer. If only some of a timer's values are sent, the sample rate is appended, as in
-     *     {@code ms|@0.5}.
+     * @param type the statsd type: {@code g} for a gauge, {@code c} for a counter or {@code ms} for a timer. If only
+     *     some of a timer's values are sent, the sample rate is appended, as in {@code ms|@0.5}.
      */
     record Value(String name, SortedMap<String, String> labels, double value, String type) {}
 
@@ -221,8 +218,7 @@ public final class Metrics {
     List<Value> values() {
         long reportedInterval = clock.millis() / INTERVAL_MILLIS - 1;
         var values = new ArrayList<Value>();
-        gauges().forEach(gauge ->
-                values.add(new Value(gauge.name(), gauge.labels(), gauge.value(), "g")));
+        gauges().forEach(gauge -> values.add(new Value(gauge.name(), gauge.labels(), gauge.value(), "g")));
         intervals(counters, reportedInterval)
                 .forEach(all -> values.add(new Value(all.name(), all.labels(), all.sum(), "c")));
         samples.forEach((name, series) -> {
@@ -268,11 +264,10 @@ public final class Metrics {
     private List<Gauge> gauges() {
         var list = new ArrayList<Gauge>();
         String host = telemetry.host();
-        Gauges.Sink sink =
-                (name, value, labels) -> {
-                    String full = prefixed(host.isEmpty() ? name : host + "." + name);
-                    list.add(new Gauge(full, value, name(name, labels).labelMap()));
-                };
+        Gauges.Sink sink = (name, value, labels) -> {
+            String full = prefixed(host.isEmpty() ? name : host + "." + name);
+            list.add(new Gauge(full, value, name(name, labels).labelMap()));
+        };
         gauges.forEach(source -> source.read(sink));
         return list;
     }
@@ -281,8 +276,7 @@ public final class Metrics {
         long oldest = clock.millis() - telemetry.prometheusRetention().toMillis();
         var text = new PrometheusFormatter();
         gauges().forEach(gauge -> text.gauge(gauge.name(), gauge.labels(), gauge.value()));
-        counters.forEach(
-                (name, series) -> text.counter(name.text(), name.labelMap(), series.totalSum()));
+        counters.forEach((name, series) -> text.counter(name.text(), name.labelMap(), series.totalSum()));
         samples.forEach((name, series) -> {
             if (series.lastMillis() > oldest || permanentSamples.contains(name)) {
                 text.summary(name.text(), name.labelMap(), series);

@@ -14,8 +14,8 @@ import java.util.stream.Stream;
 import registry.common.os.HeapMonitor;
 
 /**
- * Gauges for the memory, garbage collection and threads of this process. A gauge uses Consul's
- * metric name if Consul has an equivalent.
+ * Gauges for the memory, garbage collection and threads of this process. A gauge uses Consul's metric name if Consul
+ * has an equivalent.
  */
 public final class ProcessMetrics implements Metrics.Gauges {
     private static final SortedMap<String, String> NO_LABELS = Collections.emptySortedMap();
@@ -40,25 +40,18 @@ public final class ProcessMetrics implements Metrics.Gauges {
     }
 
     /**
-     * Writes the standard Prometheus process metrics
-     * (prometheus.io/docs/instrumenting/writing_clientlibs), and the thread count as {@code
-     * go_goroutines}. Existing dashboards and alerts for Consul depend on these metrics. The file
-     * descriptor and memory metrics are omitted on systems without {@code /proc}.
+     * Writes the standard Prometheus process metrics (prometheus.io/docs/instrumenting/writing_clientlibs), and the
+     * thread count as {@code go_goroutines}. Existing dashboards and alerts for Consul depend on these metrics. The
+     * file descriptor and memory metrics are omitted on systems without {@code /proc}.
      */
     static void writeTo(PrometheusFormatter text) {
         int threads = ManagementFactory.getThreadMXBean().getThreadCount();
         text.gauge("go_goroutines", NO_LABELS, threads);
         ProcessHandle.Info process = ProcessHandle.current().info();
         process.totalCpuDuration()
-                .ifPresent(time ->
-                        text.counter(
-                                "process_cpu_seconds_total", NO_LABELS, time.toMillis() / 1e3));
+                .ifPresent(time -> text.counter("process_cpu_seconds_total", NO_LABELS, time.toMillis() / 1e3));
         process.startInstant()
-                .ifPresent(start ->
-                        text.gauge(
-                                "process_start_time_seconds",
-                                NO_LABELS,
-                                start.toEpochMilli() / 1e3));
+                .ifPresent(start -> text.gauge("process_start_time_seconds", NO_LABELS, start.toEpochMilli() / 1e3));
         try (Stream<Path> open = Files.list(Path.of("/proc/self/fd"))) {
             text.gauge("process_open_fds", NO_LABELS, open.count());
             gauge(text, "process_max_fds", "limits", "Max open files", 1);
@@ -69,8 +62,7 @@ public final class ProcessMetrics implements Metrics.Gauges {
         }
     }
 
-    private static void gauge(
-            PrometheusFormatter text, String name, String file, String line, int unit)
+    private static void gauge(PrometheusFormatter text, String name, String file, String line, int unit)
             throws IOException {
         String content = Files.readString(Path.of("/proc/self", file));
         Matcher value = Pattern.compile("(?m)^" + line + "\\s+(\\d+)").matcher(content);

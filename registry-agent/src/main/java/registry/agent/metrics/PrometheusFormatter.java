@@ -5,9 +5,7 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.SortedMap;
 
-/**
- * A formatter for the Prometheus text format (prometheus.io/docs/instrumenting/exposition_formats).
- */
+/** A formatter for the Prometheus text format (prometheus.io/docs/instrumenting/exposition_formats). */
 final class PrometheusFormatter {
     private static final double[] QUANTILES = {0.5, 0.9, 0.99};
 
@@ -33,8 +31,8 @@ final class PrometheusFormatter {
     }
 
     /**
-     * Writes the HELP and TYPE lines on the first use of a name, and returns the sanitized name.
-     * All series with the same name must be written consecutively.
+     * Writes the HELP and TYPE lines on the first use of a name, and returns the sanitized name. All series with the
+     * same name must be written consecutively.
      */
     private String writeHeader(String name, String type) {
         String sanitized = sanitize(name);
@@ -49,8 +47,7 @@ final class PrometheusFormatter {
         return sanitized;
     }
 
-    private void writeSample(
-            String name, SortedMap<String, String> labels, String extraLabel, double value) {
+    private void writeSample(String name, SortedMap<String, String> labels, String extraLabel, double value) {
         var all = new ArrayList<String>();
         labels.forEach((label, text) -> all.add(sanitize(label) + "=\"" + escape(text) + "\""));
         if (!extraLabel.isEmpty()) {
@@ -70,14 +67,12 @@ final class PrometheusFormatter {
     }
 
     /**
-     * Returns a valid Prometheus name. Invalid characters are replaced with underscores, and a name
-     * that starts with a digit is prefixed with an underscore.
+     * Returns a valid Prometheus name. Invalid characters are replaced with underscores, and a name that starts with a
+     * digit is prefixed with an underscore.
      */
     private static String sanitize(String name) {
         String sanitized = name.replaceAll("[^a-zA-Z0-9_:]", "_");
-        return Character.isDigit(sanitized.isEmpty() ? '_' : sanitized.charAt(0))
-                ? "_" + sanitized
-                : sanitized;
+        return Character.isDigit(sanitized.isEmpty() ? '_' : sanitized.charAt(0)) ? "_" + sanitized : sanitized;
     }
 
     private static String escape(String value) {

@@ -9,9 +9,8 @@ import org.jspecify.annotations.Nullable;
 import registry.common.task.Clock;
 
 /**
- * A counter or a series of measurements. It keeps statistics for the current and the previous
- * reporting interval, and totals since the agent started. For quantiles, it can also keep every
- * value of the last ten seconds.
+ * A counter or a series of measurements. It keeps statistics for the current and the previous reporting interval, and
+ * totals since the agent started. For quantiles, it can also keep every value of the last ten seconds.
  *
  * <p>This class is thread-safe.
  */
@@ -20,8 +19,7 @@ public final class Series {
     private static final int QUANTILE_WINDOW_SECONDS = 10;
 
     /**
-     * The factor by which a value is multiplied before it is stored in {@code recentValues}, which
-     * holds only integers.
+     * The factor by which a value is multiplied before it is stored in {@code recentValues}, which holds only integers.
      */
     private static final double RESERVOIR_SCALE = 1e6;
 
@@ -53,9 +51,9 @@ public final class Series {
     }
 
     /**
-     * A clock that follows the wall clock but ignores backward steps. With the plain wall clock, a
-     * backward step would stop the reservoir from expiring values until the clock had caught up
-     * again. A forward step is limited to twice the quantile window.
+     * A clock that follows the wall clock but ignores backward steps. With the plain wall clock, a backward step would
+     * stop the reservoir from expiring values until the clock had caught up again. A forward step is limited to twice
+     * the quantile window.
      */
     private static final class ForwardClock extends com.codahale.metrics.Clock {
         private final Clock wallClock;
@@ -74,8 +72,7 @@ public final class Series {
         @Override
         public synchronized long getTick() {
             long now = wallClock.millis();
-            elapsedMillis +=
-                    Math.clamp(now - previousMillis, 0, 2 * QUANTILE_WINDOW_SECONDS * 1000);
+            elapsedMillis += Math.clamp(now - previousMillis, 0, 2 * QUANTILE_WINDOW_SECONDS * 1000);
             previousMillis = now;
             return TimeUnit.MILLISECONDS.toNanos(elapsedMillis);
         }
@@ -101,11 +98,10 @@ public final class Series {
 
     Series(Clock clock, boolean keepsQuantiles) {
         this.clock = clock;
-        recentValues =
-                keepsQuantiles
-                        ? new SlidingTimeWindowArrayReservoir(
-                                QUANTILE_WINDOW_SECONDS, TimeUnit.SECONDS, new ForwardClock(clock))
-                        : null;
+        recentValues = keepsQuantiles
+                ? new SlidingTimeWindowArrayReservoir(
+                        QUANTILE_WINDOW_SECONDS, TimeUnit.SECONDS, new ForwardClock(clock))
+                : null;
     }
 
     /** Increments a counter by one. */
@@ -135,8 +131,8 @@ public final class Series {
     }
 
     /**
-     * Returns the statistics of an interval. Only the two most recent intervals with values are
-     * retained; any other interval is reported as empty.
+     * Returns the statistics of an interval. Only the two most recent intervals with values are retained; any other
+     * interval is reported as empty.
      */
     synchronized Window window(long interval) {
         if (interval == current.interval()) {
@@ -159,35 +155,28 @@ public final class Series {
     }
 
     /**
-     * Returns the nearest-rank quantiles of the last ten seconds. Each quantile is NaN if there was
-     * no value in that time, or if this series does not keep individual values.
+     * Returns the nearest-rank quantiles of the last ten seconds. Each quantile is NaN if there was no value in that
+     * time, or if this series does not keep individual values.
      *
      * @param fractions each greater than 0 and at most 1
      */
     double[] quantiles(double... fractions) {
         long[] sorted = sortedValues();
         return Arrays.stream(fractions)
-                .map(fraction ->
-                        sorted.length == 0
-                                ? Double.NaN
-                                : sorted[(int) Math.ceil(fraction * sorted.length) - 1]
-                                        / RESERVOIR_SCALE)
+                .map(fraction -> sorted.length == 0
+                        ? Double.NaN
+                        : sorted[(int) Math.ceil(fraction * sorted.length) - 1] / RESERVOIR_SCALE)
                 .toArray();
     }
 
     /**
-     * Returns a representative sample of at most {@code maxCount} values from the last ten seconds.
-     * The values are picked at evenly spaced positions in sorted order. The sample is empty if this
-     * series does not keep quantiles.
+     * Returns a representative sample of at most {@code maxCount} values from the last ten seconds. The values are
+     * picked at evenly spaced positions in sorted order. The sample is empty if this series does not keep quantiles.
      */
     double[] sample(int maxCount) {
         long[] sorted = sortedValues();
         var sample = new double[Math.min(sorted.length, maxCount)];
-        Arrays.setAll(
-                sample,
-                i ->
-                        sorted[(int) ((i + 1L) * sorted.length / sample.length) - 1]
-                                / RESERVOIR_SCALE);
+        Arrays.setAll(sample, i -> sorted[(int) ((i + 1L) * sorted.length / sample.length) - 1] / RESERVOIR_SCALE);
         return sample;
     }
 

@@ -12,10 +12,7 @@ import registry.server.health.UiEndpoint;
 import registry.server.health.summary.HealthSummaryEndpoint;
 import registry.server.operator.OperatorEndpoint;
 
-/**
- * Gauges for the size of this server's state store and, on the leader, for Autopilot and service
- * health.
- */
+/** Gauges for the size of this server's state store and, on the leader, for Autopilot and service health. */
 public record StateGauges(ServerClient server, String datacenter) implements Metrics.Gauges {
     private static final ServerRequest COUNTS =
             ServerRequest.of(UiEndpoint.COUNTS).with(Consistency.STALE);
@@ -25,8 +22,8 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
     private static final ServerRequest SUMMARY = ServerRequest.of(HealthSummaryEndpoint.SUMMARY);
 
     /**
-     * Reports the gauges in order and stops at the first query that fails. On a follower, for
-     * example, the leader-only gauges are omitted.
+     * Reports the gauges in order and stops at the first query that fails. On a follower, for example, the leader-only
+     * gauges are omitted.
      */
     @Override
     public void read(Sink sink) {
@@ -48,10 +45,7 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
         }
     }
 
-    /**
-     * Reports whether the cluster is healthy, and how many services are down, flapping, degraded or
-     * in maintenance.
-     */
+    /** Reports whether the cluster is healthy, and how many services are down, flapping, degraded or in maintenance. */
     private void readHealth(Sink sink) throws InterruptedException {
         HealthSummary summary = Json.read(server.call(SUMMARY).body(), HealthSummary.class);
         sink.put("health.healthy", summary.state() == HealthSummary.State.HEALTHY ? 1 : 0);

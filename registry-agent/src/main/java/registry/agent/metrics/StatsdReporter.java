@@ -21,9 +21,9 @@ import registry.common.task.Clock;
 import registry.common.task.Loop;
 
 /**
- * A background task that sends each interval's metrics to statsd, statsite and DogStatsD as {@code
- * NAME:VALUE|TYPE} lines (github.com/statsd/statsd/blob/master/docs/metric_types.md). A failed send
- * is not retried, so the metrics of that interval are lost.
+ * A background task that sends each interval's metrics to statsd, statsite and DogStatsD as {@code NAME:VALUE|TYPE}
+ * lines (github.com/statsd/statsd/blob/master/docs/metric_types.md). A failed send is not retried, so the metrics of
+ * that interval are lost.
  */
 public final class StatsdReporter implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(StatsdReporter.class);
@@ -48,8 +48,7 @@ public final class StatsdReporter implements AutoCloseable {
     }
 
     private static Duration untilEndOfInterval() {
-        return Duration.ofMillis(
-                Metrics.INTERVAL_MILLIS - Clock.PLATFORM.millis() % Metrics.INTERVAL_MILLIS);
+        return Duration.ofMillis(Metrics.INTERVAL_MILLIS - Clock.PLATFORM.millis() % Metrics.INTERVAL_MILLIS);
     }
 
     private Duration report() {
@@ -58,9 +57,7 @@ public final class StatsdReporter implements AutoCloseable {
             failing = false;
         } catch (IOException | RuntimeException e) {
             if (!failing && !Thread.currentThread().isInterrupted()) {
-                log.warn(
-                        "failed to send metrics, will try again at the next interval: error=\"{}\"",
-                        e.toString());
+                log.warn("failed to send metrics, will try again at the next interval: error=\"{}\"", e.toString());
             }
             failing = true;
         }
@@ -79,9 +76,7 @@ public final class StatsdReporter implements AutoCloseable {
         HostPort statsite = to.statsite();
         if (statsite != null) {
             try (var socket = new Socket()) {
-                socket.connect(
-                        new InetSocketAddress(statsite.host(), statsite.port()),
-                        CONNECT_TIMEOUT_MILLIS);
+                socket.connect(new InetSocketAddress(statsite.host(), statsite.port()), CONNECT_TIMEOUT_MILLIS);
                 socket.getOutputStream().write(String.join("", lines).getBytes(UTF_8));
             }
         }
@@ -94,8 +89,7 @@ public final class StatsdReporter implements AutoCloseable {
             var packet = new StringBuilder();
             for (int i = 0; i < lines.size(); i++) {
                 packet.append(lines.get(i));
-                if (i + 1 == lines.size()
-                        || packet.length() + lines.get(i + 1).length() > MAX_PACKET_BYTES) {
+                if (i + 1 == lines.size() || packet.length() + lines.get(i + 1).length() > MAX_PACKET_BYTES) {
                     byte[] bytes = packet.toString().getBytes(UTF_8);
                     socket.send(new DatagramPacket(bytes, bytes.length, address, target.port()));
                     packet.setLength(0);
@@ -115,8 +109,8 @@ public final class StatsdReporter implements AutoCloseable {
     }
 
     /**
-     * Formats a DogStatsD line, in which the labels are sent as tags. The host name is removed from
-     * the metric name, because DogStatsD adds the host to each metric itself.
+     * Formats a DogStatsD line, in which the labels are sent as tags. The host name is removed from the metric name,
+     * because DogStatsD adds the host to each metric itself.
      */
     private String taggedLine(Metrics.Value value) {
         var tags = new ArrayList<>(to.tags());

@@ -17,8 +17,8 @@ import registry.agent.datadir.ConsulMigration;
 import registry.common.os.DurableFiles;
 
 /**
- * Checks whether a host that runs Consul would work with registry. The check binds no port and
- * writes no file, so it can run next to Consul.
+ * Checks whether a host that runs Consul would work with registry. The check binds no port and writes no file, so it
+ * can run next to Consul.
  */
 public final class MigrationCheck {
     /** The merged settings, including those that the agent ignores. */
@@ -68,29 +68,25 @@ public final class MigrationCheck {
     }
 
     private void listUnchecked(AgentConfig config) {
-        unchecked.add(
-                "Flags of Consul that you did not pass to this command: see \"systemctl cat consul\"");
+        unchecked.add("Flags of Consul that you did not pass to this command: see \"systemctl cat consul\"");
         unchecked.add("The other hosts, and the connections to them: run this check on every host");
         // Consul 1.14 and later enable the mesh on servers by default.
         if (settings.at("/connect/enabled").asBoolean(config.node().server())) {
-            unchecked.add(
-                    "Whether applications use the service mesh, which registry does not have: look "
-                            + "for proxies with \"registry snapshot inspect\", and for clients that "
-                            + "need a mesh certificate, such as Traefik with connectAware");
+            unchecked.add("Whether applications use the service mesh, which registry does not have: look "
+                    + "for proxies with \"registry snapshot inspect\", and for clients that "
+                    + "need a mesh certificate, such as Traefik with connectAware");
         }
         if (config.ui().enabled() && config.http().allowedHosts().isEmpty()) {
-            unchecked.add(
-                    "The DNS names under which browsers open the web UI: add them to "
-                            + "http_config.allowed_hosts when you switch");
+            unchecked.add("The DNS names under which browsers open the web UI: add them to "
+                    + "http_config.allowed_hosts when you switch");
         }
     }
 
     private void checkDataDir() {
         String name = settings.path("data_dir").asText();
         if (name.isEmpty()) {
-            warnings.add(
-                    "data_dir is not set, and the agent does not start without it. To check "
-                            + "whether Consul's data would be imported, pass Consul's -data-dir flag");
+            warnings.add("data_dir is not set, and the agent does not start without it. To check "
+                    + "whether Consul's data would be imported, pass Consul's -data-dir flag");
             return;
         }
         Path dataDir = Path.of(name);
@@ -110,25 +106,22 @@ public final class MigrationCheck {
     private void checkClusterFormation(AgentConfig config) {
         int expectedServers = config.server().bootstrapExpect();
         if (config.node().server() && expectedServers == 0) {
-            warnings.add(
-                    "bootstrap_expect is not set on this server. The servers form a new cluster, "
-                            + "which cannot elect a leader unless enough servers have this "
-                            + "setting. Set it to the number of servers, on every server");
+            warnings.add("bootstrap_expect is not set on this server. The servers form a new cluster, "
+                    + "which cannot elect a leader unless enough servers have this "
+                    + "setting. Set it to the number of servers, on every server");
         }
         var addresses = new ArrayList<>(config.gossip().retryJoin());
         addresses.addAll(config.gossip().startJoin());
         if (expectedServers != 1
                 && config.gossip().autoJoin().isEmpty()
                 && addresses.stream().allMatch(address -> isInOwnDomain(address, config))) {
-            String cause =
-                    addresses.isEmpty()
-                            ? "retry_join is not set"
-                            : "Only a running cluster resolves " + String.join(" and ", addresses);
-            warnings.add(
-                    cause
-                            + ", and Consul's list of members is not imported. This agent stays "
-                            + "alone unless another agent joins it. List the servers' addresses "
-                            + "in retry_join");
+            String cause = addresses.isEmpty()
+                    ? "retry_join is not set"
+                    : "Only a running cluster resolves " + String.join(" and ", addresses);
+            warnings.add(cause
+                    + ", and Consul's list of members is not imported. This agent stays "
+                    + "alone unless another agent joins it. List the servers' addresses "
+                    + "in retry_join");
         }
     }
 
@@ -142,8 +135,7 @@ public final class MigrationCheck {
     private void checkAutoJoin(String key, AutoJoinEntry entry, List<String> sectionIfEmpty) {
         if (entry.runsCommand()) {
             unchecked.add(
-                    "Whether \"%s\" in %s prints addresses: run the command as the agent's user"
-                            .formatted(entry, key));
+                    "Whether \"%s\" in %s prints addresses: run the command as the agent's user".formatted(entry, key));
             return;
         }
         try {
@@ -161,20 +153,18 @@ public final class MigrationCheck {
 
     private void checkFederation(AgentConfig config) {
         boolean joinsWan = config.wan().joinsOthers();
-        String oneWayRule =
-                "WAN join is one-way, so this server reaches only the datacenters in its own "
-                        + "retry_join_wan. List the servers of every other datacenter that "
-                        + "\"consul members -wan\" shows";
+        String oneWayRule = "WAN join is one-way, so this server reaches only the datacenters in its own "
+                + "retry_join_wan. List the servers of every other datacenter that "
+                + "\"consul members -wan\" shows";
         if (joinsWan) {
             warnings.add("A " + oneWayRule);
         } else {
             unchecked.add("Whether there are other datacenters: a " + oneWayRule);
         }
         if (joinsWan && !settings.path("encrypt").asText().isEmpty()) {
-            warnings.add(
-                    "A rotation of the gossip key changes only one datacenter. The others keep the "
-                            + "old key and can become unreachable. Repeat each keyring command in "
-                            + "every datacenter before you run the next");
+            warnings.add("A rotation of the gossip key changes only one datacenter. The others keep the "
+                    + "old key and can become unreachable. Repeat each keyring command in "
+                    + "every datacenter before you run the next");
         }
     }
 }

@@ -24,8 +24,7 @@ record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<Stri
         if (!https.addresses().isEmpty()) {
             load(https.files(), https.cipherSuites())
                     .flatMap(loaded -> loaded.validityError(Instant.now()))
-                    .ifPresent(
-                            problem -> warnings.add(problem + ", so HTTPS clients may reject it"));
+                    .ifPresent(problem -> warnings.add(problem + ", so HTTPS clients may reject it"));
         }
         TransportTls.Config rpc = config.rpcTls();
         if (rpc.isUsed()) {
@@ -33,10 +32,9 @@ record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<Stri
                     .ifPresent(config.node().server() ? this::checkServer : this::checkClient);
         }
         if (rpc.ca() != null && !rpc.verifyOutgoing()) {
-            warnings.add(
-                    "verify_outgoing is not set, so this agent connects to servers without TLS, and "
-                            + "servers with verify_incoming reject it. Older Consul versions need only "
-                            + "a CA to use TLS. If the servers have certificates, set verify_outgoing");
+            warnings.add("verify_outgoing is not set, so this agent connects to servers without TLS, and "
+                    + "servers with verify_incoming reject it. Older Consul versions need only "
+                    + "a CA to use TLS. If the servers have certificates, set verify_outgoing");
         }
     }
 
@@ -46,9 +44,7 @@ record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<Stri
             CipherSuites.enabled(loaded.context(), cipherSuites);
             return Optional.of(loaded);
         } catch (IOException e) {
-            String problem =
-                    e.getMessage()
-                            + ". The agent does not start until you correct the file or the setting";
+            String problem = e.getMessage() + ". The agent does not start until you correct the file or the setting";
             // RPC and HTTPS usually share their files.
             if (!rejected.contains(problem)) {
                 rejected.add(problem);
@@ -62,14 +58,12 @@ record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<Stri
         if (!rpc.verifyOutgoing()) {
             // Reject a single server too, because client agents with these settings cannot connect.
             if (rpc.verifyIncoming()) {
-                rejected.add(
-                        "verify_incoming is set without verify_outgoing, so servers would connect "
-                                + "without TLS and reject each other. Set verify_outgoing on every agent");
+                rejected.add("verify_incoming is set without verify_outgoing, so servers would connect "
+                        + "without TLS and reject each other. Set verify_outgoing on every agent");
             }
         } else if (loaded.certificate() == null) {
-            rejected.add(
-                    "This server has no certificate, so agents with verify_outgoing cannot connect "
-                            + "to it. Set cert_file and key_file");
+            rejected.add("This server has no certificate, so agents with verify_outgoing cannot connect "
+                    + "to it. Set cert_file and key_file");
         } else {
             try {
                 TlsSelfTest.asServer(rpc);
@@ -82,13 +76,12 @@ record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<Stri
     private void checkClient(TlsFiles.Loaded loaded) {
         TransportTls.Config rpc = config.rpcTls();
         X509Certificate certificate = loaded.certificate();
-        String serverName =
-                "server.%s.%s".formatted(config.node().datacenter(), config.dns().domain());
+        String serverName = "server.%s.%s"
+                .formatted(config.node().datacenter(), config.dns().domain());
         if (certificate != null && CertificateNames.covers(certificate, serverName)) {
-            warnings.add(
-                    ("%s: the certificate covers %s, so this client agent can act as a server, even "
-                                    + "with verify_server_hostname. Give it a certificate without that name or wildcard")
-                            .formatted(loaded.file(), serverName));
+            warnings.add(("%s: the certificate covers %s, so this client agent can act as a server, even "
+                            + "with verify_server_hostname. Give it a certificate without that name or wildcard")
+                    .formatted(loaded.file(), serverName));
         }
         if (certificate != null && rpc.verifyOutgoing()) {
             try {
@@ -97,8 +90,7 @@ record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<Stri
                 // Consul also requires clientAuth and a trusted CA. If it works without them, then
                 // its servers do not verify clients, and the certificate serves only HTTPS.
                 boolean isForHttpsOnly =
-                        !rpc.verifyIncoming()
-                                && (excludesClientAuth(certificate) || loaded.authority() == null);
+                        !rpc.verifyIncoming() && (excludesClientAuth(certificate) || loaded.authority() == null);
                 (isForHttpsOnly ? warnings : rejected)
                         .add(describeRejection(loaded, "servers with verify_incoming", e));
             }
@@ -116,10 +108,9 @@ record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<Stri
 
     private String describeRejection(TlsFiles.Loaded loaded, String peers, IOException failure) {
         // The handshake does not name this cause, because a client withholds such a certificate.
-        String reason =
-                loaded.authority() == null
-                        ? "its chain does not lead to a CA in " + config.rpcTls().caPath()
-                        : failure.getMessage();
+        String reason = loaded.authority() == null
+                ? "its chain does not lead to a CA in " + config.rpcTls().caPath()
+                : failure.getMessage();
         return ("%s: %s reject this certificate: %s. Replace it with one that meets the "
                         + "\"Certificate requirements\" in docs/guides/tls.md")
                 .formatted(loaded.file(), peers, reason);

@@ -16,8 +16,7 @@ import registry.api.HealthSummary.State;
  *
  * @param text the changes as a chat message. Slack-compatible webhooks require the lowercase name.
  */
-public record HealthNotification(
-        @JsonProperty("text") String text, String datacenter, List<Change> changes) {
+public record HealthNotification(@JsonProperty("text") String text, String datacenter, List<Change> changes) {
     /** The size limit of the text, including separators. ntfy rejects more than 4096 bytes. */
     public static final int MAX_TEXT_BYTES = 4000;
 
@@ -28,8 +27,8 @@ public record HealthNotification(
      * A problem that started, got worse or ended.
      *
      * @param from the previously delivered state, or {@code HEALTHY} if the problem started
-     * @param to {@code DOWN} for an outage, {@code DEGRADED} for a risk, {@code HEALTHY} after a
-     *     recovery, or {@code UNKNOWN} if the problem ended without one
+     * @param to {@code DOWN} for an outage, {@code DEGRADED} for a risk, {@code HEALTHY} after a recovery, or
+     *     {@code UNKNOWN} if the problem ended without one
      */
     public record Change(
             String id,
@@ -40,12 +39,11 @@ public record HealthNotification(
             String advice,
             @Nullable Instant since) {
         private String text(String suffix) {
-            String label =
-                    switch (to) {
-                        case HEALTHY -> "RESOLVED";
-                        case UNKNOWN -> "CLOSED";
-                        default -> to.name();
-                    };
+            String label = switch (to) {
+                case HEALTHY -> "RESOLVED";
+                case UNKNOWN -> "CLOSED";
+                default -> to.name();
+            };
             return Stream.of("[" + label + "] " + title + suffix, detail, advice)
                     .filter(line -> !line.isEmpty())
                     .collect(Collectors.joining("\n"));
@@ -53,30 +51,24 @@ public record HealthNotification(
     }
 
     /**
-     * Returns a notification whose changes share the text equally. Without changes, the text is the
-     * summary's headline.
+     * Returns a notification whose changes share the text equally. Without changes, the text is the summary's headline.
      */
     public static HealthNotification of(String datacenter, String headline, List<Change> changes) {
         String suffix = datacenter.isEmpty() ? "" : " (" + ProblemText.escape(datacenter) + ")";
         if (changes.isEmpty()) {
             return new HealthNotification(
-                    truncate(ProblemText.escape(headline) + suffix, MAX_TEXT_BYTES),
-                    datacenter,
-                    changes);
+                    truncate(ProblemText.escape(headline) + suffix, MAX_TEXT_BYTES), datacenter, changes);
         }
         int share = MAX_TEXT_BYTES / changes.size() - SEPARATOR.length();
-        String text =
-                changes.stream()
-                        .map(change -> truncate(change.text(suffix), share))
-                        .collect(Collectors.joining(SEPARATOR));
+        String text = changes.stream()
+                .map(change -> truncate(change.text(suffix), share))
+                .collect(Collectors.joining(SEPARATOR));
         return new HealthNotification(text, datacenter, changes);
     }
 
     private static String truncate(String text, int maxBytes) {
         CharBuffer input = CharBuffer.wrap(text);
-        StandardCharsets.UTF_8
-                .newEncoder()
-                .encode(input, ByteBuffer.allocate(maxBytes - ELLIPSIS.length()), true);
+        StandardCharsets.UTF_8.newEncoder().encode(input, ByteBuffer.allocate(maxBytes - ELLIPSIS.length()), true);
         return input.hasRemaining() ? text.substring(0, input.position()) + ELLIPSIS : text;
     }
 }

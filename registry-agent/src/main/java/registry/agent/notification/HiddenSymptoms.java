@@ -7,8 +7,8 @@ import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Symptom;
 
 /**
- * The rules by which a failure hides a symptom. The summary lists only the worst cause and omits
- * what it cannot observe, so the absence of a hidden symptom is no recovery.
+ * The rules by which a failure hides a symptom. The summary lists only the worst cause and omits what it cannot
+ * observe, so the absence of a hidden symptom is no recovery.
  *
  * <ul>
  *   <li>An unavailable server hides the risks of the servers as a group, such as its full heap.
@@ -30,32 +30,26 @@ final class HiddenSymptoms {
         }
         HealthSummary.Totals totals = summary.totals();
         if (symptom.subject() == Subject.SERVERS) {
-            return !symptom.outage()
-                    && totals != null
-                    && totals.healthyServers() < totals.servers();
+            return !symptom.outage() && totals != null && totals.healthyServers() < totals.servers();
         }
         return summary.problems().stream()
                 .anyMatch(problem ->
-                        problem.symptoms().stream()
-                                .anyMatch(worse -> hides(problem, worse, symptom, incidentId)));
+                        problem.symptoms().stream().anyMatch(worse -> hides(problem, worse, symptom, incidentId)));
     }
 
-    private static boolean hides(
-            Problem problem, Symptom worse, Symptom symptom, String incidentId) {
+    private static boolean hides(Problem problem, Symptom worse, Symptom symptom, String incidentId) {
         boolean isOnSameNode =
                 symptom.subject() != Subject.SERVICE && symptom.name().equals(worse.name());
         return switch (worse.subject()) {
             case NODE ->
-                    isOnSameNode
-                            ? worse.part().equals(HealthCheck.SERF_HEALTH)
-                            : symptom.part().startsWith(worse.name() + "/")
-                                    && problem.services().stream()
-                                            .anyMatch(symptom.name()::equalsIgnoreCase);
+                isOnSameNode
+                        ? worse.part().equals(HealthCheck.SERF_HEALTH)
+                        : symptom.part().startsWith(worse.name() + "/")
+                                && problem.services().stream().anyMatch(symptom.name()::equalsIgnoreCase);
             case HAPROXY -> {
                 // The IDs of an HAProxy's other problems start with this one.
                 String outageId = Subject.HAPROXY.jsonValue() + ":" + worse.name();
-                yield worse.part().equals(outageId)
-                        && (incidentId + ":").startsWith(outageId + ":");
+                yield worse.part().equals(outageId) && (incidentId + ":").startsWith(outageId + ":");
             }
             case BACKEND -> worse.outage() && isOnSameNode && symptom.part().equals(worse.part());
             default -> false;

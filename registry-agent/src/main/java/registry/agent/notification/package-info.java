@@ -1,6 +1,6 @@
 /**
- * Health notifications: which problems to report, when, and in what words. A watch of the type
- * {@code health} delivers them.
+ * Health notifications: which problems to report, when, and in what words. A watch of the type {@code health} delivers
+ * them.
  */
 @NullMarked
 package registry.agent.notification;

@@ -13,16 +13,15 @@ import java.util.concurrent.TimeUnit;
 import registry.common.task.Clock;
 
 /**
- * A connection to the target of a check or watch handler, which may be hostile. The limits apply
- * below TLS and all other decoding, so they hold for every protocol:
+ * A connection to the target of a check or watch handler, which may be hostile. The limits apply below TLS and all
+ * other decoding, so they hold for every protocol:
  *
  * <ol>
- *   <li>The socket is closed at its deadline. Reads and writes then throw {@link
- *       SocketTimeoutException}.
+ *   <li>The socket is closed at its deadline. Reads and writes then throw {@link SocketTimeoutException}.
  *   <li>Reads fail after {@link #MAX_INPUT_BYTES}.
- *   <li>After each {@link #SLICE_BYTES} of input, the reader pauses. A virtual thread whose socket
- *       always has data would otherwise keep its carrier thread, which RPC also needs. Readers
- *       pause one after the other, so the rate does not grow with the number of checks.
+ *   <li>After each {@link #SLICE_BYTES} of input, the reader pauses. A virtual thread whose socket always has data
+ *       would otherwise keep its carrier thread, which RPC also needs. Readers pause one after the other, so the rate
+ *       does not grow with the number of checks.
  * </ol>
  */
 final class BoundedSocket extends Socket {

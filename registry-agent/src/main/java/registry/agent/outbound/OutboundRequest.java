@@ -25,9 +25,8 @@ import registry.common.util.ByteArrays;
 /**
  * An HTTP/1.1 request (RFC 9112) that is sent on a new connection, with an overall deadline.
  *
- * <p>The JDK's HTTP clients are unsuitable for two reasons. They do not allow setting the {@code
- * Host} and {@code Connection} headers. They also open their own sockets, which would bypass {@link
- * TcpDialer#runRestricted}.
+ * <p>The JDK's HTTP clients are unsuitable for two reasons. They do not allow setting the {@code Host} and
+ * {@code Connection} headers. They also open their own sockets, which would bypass {@link TcpDialer#runRestricted}.
  */
 public record OutboundRequest(
         GoUrl url,
@@ -38,8 +37,8 @@ public record OutboundRequest(
         long deadline,
         int maxBytes) {
     /**
-     * The number of bytes after which the client stops reading a response body. The rest can be
-     * skipped because only the HTTP status code determines the result.
+     * The number of bytes after which the client stops reading a response body. The rest can be skipped because only
+     * the HTTP status code determines the result.
      */
     private static final long MAX_BODY_BYTES = 1 << 20;
 
@@ -83,19 +82,16 @@ public record OutboundRequest(
         }
         GoUrl proxy = proxies.proxyFor(url);
         byte[] request = request(proxy == null || secure || isSocks(proxy) ? null : proxy);
-        try (Socket plain =
-                        proxy == null
-                                ? TcpDialer.connect(host, url.port(), remainingTime())
-                                : connect(proxy, host, secure);
+        try (Socket plain = proxy == null
+                        ? TcpDialer.connect(host, url.port(), remainingTime())
+                        : connect(proxy, host, secure);
                 Socket socket = secure ? OutboundTls.wrap(plain, host, tls, "http/1.1") : plain) {
             // Write on another thread, because the server may respond without reading the request.
             Thread.startVirtualThread(() -> send(socket, request));
             var in = new BufferedInputStream(socket.getInputStream(), 2048);
             return readResponse(in);
         } catch (SocketTimeoutException e) {
-            throw new IOException(
-                    "context deadline exceeded (Client.Timeout exceeded while awaiting headers)",
-                    e);
+            throw new IOException("context deadline exceeded (Client.Timeout exceeded while awaiting headers)", e);
         } catch (SSLException e) {
             throw new IOException("tls: " + e.getMessage(), e);
         } catch (EOFException e) {
@@ -109,12 +105,8 @@ public record OutboundRequest(
         return proxy.scheme().equals("socks5") || proxy.scheme().equals("socks5h");
     }
 
-    /**
-     * Connects to a proxy. Also opens a tunnel to the server if the proxy uses SOCKS5 or the
-     * request uses HTTPS.
-     */
-    private Socket connect(GoUrl proxy, String host, boolean secure)
-            throws IOException, InterruptedException {
+    /** Connects to a proxy. Also opens a tunnel to the server if the proxy uses SOCKS5 or the request uses HTTPS. */
+    private Socket connect(GoUrl proxy, String host, boolean secure) throws IOException, InterruptedException {
         boolean socks = isSocks(proxy);
         if (!socks && !proxy.scheme().equals("http")) {
             throw new IOException("proxyconnect tcp: unsupported scheme " + proxy.scheme());
@@ -123,12 +115,7 @@ public record OutboundRequest(
         Socket socket = TcpDialer.connect(proxy.host(), proxy.port(), remainingTime());
         try {
             if (socks) {
-                Socks5.connect(
-                        socket.getInputStream(),
-                        socket.getOutputStream(),
-                        proxy.userInfo(),
-                        host,
-                        url.port());
+                Socks5.connect(socket.getInputStream(), socket.getOutputStream(), proxy.userInfo(), host, url.port());
             } else if (secure) {
                 openTunnel(socket, proxy, IpAddresses.withPort(host, url.port()));
             }
@@ -149,14 +136,9 @@ public record OutboundRequest(
         }
     }
 
-    /**
-     * Returns whether to request gzip and decode it transparently, following the rules of Go's HTTP
-     * client.
-     */
+    /** Returns whether to request gzip and decode it transparently, following the rules of Go's HTTP client. */
     private boolean requestsGzip() {
-        return !header.containsKey("Accept-Encoding")
-                && !header.containsKey("Range")
-                && !method.equals("HEAD");
+        return !header.containsKey("Accept-Encoding") && !header.containsKey("Range") && !method.equals("HEAD");
     }
 
     private static void send(Socket socket, byte[] request) {
@@ -204,8 +186,7 @@ public record OutboundRequest(
         int code = response.code();
         var output = new OutputTail(maxBytes);
         if (!method.equals("HEAD") && code != 204 && code != 304) {
-            boolean gzip =
-                    requestsGzip() && response.header("Content-Encoding").equalsIgnoreCase("gzip");
+            boolean gzip = requestsGzip() && response.header("Content-Encoding").equalsIgnoreCase("gzip");
             try (InputStream content = gzip ? new GzipBody(response.body()) : response.body()) {
                 byte[] buffer = new byte[2048];
                 for (int n = content.read(buffer);
@@ -222,8 +203,8 @@ public record OutboundRequest(
     }
 
     /**
-     * A gzip decoder whose {@code read} returns 0 between two gzip members. The JDK's decoder calls
-     * itself there, so a series of empty members would overflow the stack.
+     * A gzip decoder whose {@code read} returns 0 between two gzip members. The JDK's decoder calls itself there, so a
+     * series of empty members would overflow the stack.
      */
     private static final class GzipBody extends GZIPInputStream {
         private boolean isReading;

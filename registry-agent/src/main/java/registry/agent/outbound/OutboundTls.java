@@ -21,30 +21,26 @@ public final class OutboundTls {
     /**
      * The TLS settings of a connection.
      *
-     * @param serverName the name to send with SNI and to verify, or an empty string to use the
-     *     target host
+     * @param serverName the name to send with SNI and to verify, or an empty string to use the target host
      */
     public record Options(ClientTls tls, String serverName) {}
 
     /**
-     * A host name for the SNI extension. As in Go, any name is accepted and a trailing dot is
-     * removed. The JDK's own SNI support is too strict: it omits names without a dot, and {@code
-     * SNIHostName} rejects underscores, which are common in container names.
+     * A host name for the SNI extension. As in Go, any name is accepted and a trailing dot is removed. The JDK's own
+     * SNI support is too strict: it omits names without a dot, and {@code SNIHostName} rejects underscores, which are
+     * common in container names.
      */
     private static final class ServerName extends SNIServerName {
         ServerName(String name) {
-            super(
-                    StandardConstants.SNI_HOST_NAME,
-                    name.replaceFirst("\\.$", "").getBytes(StandardCharsets.UTF_8));
+            super(StandardConstants.SNI_HOST_NAME, name.replaceFirst("\\.$", "").getBytes(StandardCharsets.UTF_8));
         }
     }
 
     /**
-     * Performs a TLS handshake on a socket from {@link TcpDialer} and returns the TLS socket. The
-     * caller must close both {@code plain} and the returned socket.
+     * Performs a TLS handshake on a socket from {@link TcpDialer} and returns the TLS socket. The caller must close
+     * both {@code plain} and the returned socket.
      */
-    public static Socket wrap(Socket plain, String host, Options options, String... protocols)
-            throws IOException {
+    public static Socket wrap(Socket plain, String host, Options options, String... protocols) throws IOException {
         String name = options.serverName.isEmpty() ? host : options.serverName;
         preventResumption(options.tls);
         SSLSocket socket = options.tls.wrap(plain, name);

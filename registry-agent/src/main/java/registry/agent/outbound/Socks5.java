@@ -14,9 +14,8 @@ import registry.common.net.PercentEncoding;
 import registry.common.util.ByteArrays;
 
 /**
- * A SOCKS5 client that supports the CONNECT command (RFC 1928) and optional password authentication
- * (RFC 1929). The JDK's SOCKS client is not used, because it accepts credentials only from a
- * process-wide authenticator.
+ * A SOCKS5 client that supports the CONNECT command (RFC 1928) and optional password authentication (RFC 1929). The
+ * JDK's SOCKS client is not used, because it accepts credentials only from a process-wide authenticator.
  */
 final class Socks5 {
     private static final byte VERSION = 5;
@@ -36,8 +35,7 @@ final class Socks5 {
      *
      * @param userInfo {@code user:password} from the proxy's URL, or null for no authentication
      */
-    static void connect(
-            InputStream input, OutputStream out, @Nullable String userInfo, String host, int port)
+    static void connect(InputStream input, OutputStream out, @Nullable String userInfo, String host, int port)
             throws IOException {
         var in = new DataInputStream(input);
         out.write(
@@ -47,11 +45,8 @@ final class Socks5 {
         byte method = readReply(in);
         if (method == PASSWORD && userInfo != null) {
             String[] parts = userInfo.split(":", 2);
-            out.write(
-                    ByteArrays.of(
-                            PASSWORD_VERSION,
-                            credential(parts[0]),
-                            credential(parts.length > 1 ? parts[1] : "")));
+            out.write(ByteArrays.of(
+                    PASSWORD_VERSION, credential(parts[0]), credential(parts.length > 1 ? parts[1] : "")));
             if (readReply(in) != SUCCEEDED) {
                 throw new IOException("socks connect: username/password authentication failed");
             }
@@ -62,16 +57,14 @@ final class Socks5 {
         out.write(ByteArrays.of(new byte[] {VERSION, CONNECT, 0}, address(host), (short) port));
         byte result = readReply(in);
         if (result != SUCCEEDED) {
-            throw new IOException(
-                    "socks connect %s: the proxy failed with reply code %d"
-                            .formatted(IpAddresses.withPort(host, port), result));
+            throw new IOException("socks connect %s: the proxy failed with reply code %d"
+                    .formatted(IpAddresses.withPort(host, port), result));
         }
-        int boundAddressBytes =
-                switch (readReply(in)) {
-                    case IPV4 -> 4;
-                    case IPV6 -> 16;
-                    default -> in.readUnsignedByte();
-                };
+        int boundAddressBytes = switch (readReply(in)) {
+            case IPV4 -> 4;
+            case IPV6 -> 16;
+            default -> in.readUnsignedByte();
+        };
         in.readFully(new byte[boundAddressBytes + Short.BYTES]);
     }
 

@@ -26,42 +26,35 @@ import registry.common.net.IpAddresses;
 import registry.common.net.IpNetwork;
 import registry.common.os.SystemError;
 
-/**
- * A helper that opens TCP connections with a timeout and reports errors in Go's wording, as Consul
- * does.
- */
+/** A helper that opens TCP connections with a timeout and reports errors in Go's wording, as Consul does. */
 public final class TcpDialer {
     /**
-     * The platform threads that perform DNS lookups. Virtual threads are not used, because the
-     * system resolver can block indefinitely and would pin one of the few carrier threads. Idle
-     * threads exit after ten seconds.
+     * The platform threads that perform DNS lookups. Virtual threads are not used, because the system resolver can
+     * block indefinitely and would pin one of the few carrier threads. Idle threads exit after ten seconds.
      */
-    private static final ExecutorService RESOLVER =
-            new ThreadPoolExecutor(
-                    0,
-                    64,
-                    10,
-                    TimeUnit.SECONDS,
-                    new SynchronousQueue<>(),
-                    Thread.ofPlatform().name("check-resolver").daemon(true).factory(),
-                    new ThreadPoolExecutor.DiscardPolicy());
+    private static final ExecutorService RESOLVER = new ThreadPoolExecutor(
+            0,
+            64,
+            10,
+            TimeUnit.SECONDS,
+            new SynchronousQueue<>(),
+            Thread.ofPlatform().name("check-resolver").daemon(true).factory(),
+            new ThreadPoolExecutor.DiscardPolicy());
 
     /**
-     * The link-local and cloud metadata networks. Checks that are run by {@link #runRestricted} may
-     * not connect to them, because a metadata service gives the host's credentials to any local
-     * process.
+     * The link-local and cloud metadata networks. Checks that are run by {@link #runRestricted} may not connect to
+     * them, because a metadata service gives the host's credentials to any local process.
      */
-    private static final List<IpNetwork> METADATA_NETWORKS =
-            Stream.of(
-                            "169.254.0.0/16",
-                            "fe80::/10",
-                            "fd00:ec2::/32", // AWS
-                            "fd20:ce::/32", // Google
-                            "fd00:c1::/32", // Oracle
-                            "100.100.100.200", // Alibaba
-                            "168.63.129.16") // Azure
-                    .map(IpNetwork::parse)
-                    .toList();
+    private static final List<IpNetwork> METADATA_NETWORKS = Stream.of(
+                    "169.254.0.0/16",
+                    "fe80::/10",
+                    "fd00:ec2::/32", // AWS
+                    "fd20:ce::/32", // Google
+                    "fd00:c1::/32", // Oracle
+                    "100.100.100.200", // Alibaba
+                    "168.63.129.16") // Azure
+            .map(IpNetwork::parse)
+            .toList();
 
     /** The delay before the next address is tried in parallel. Go uses the same value. */
     private static final Duration FALLBACK_DELAY = Duration.ofMillis(300);
@@ -71,29 +64,26 @@ public final class TcpDialer {
     private TcpDialer() {}
 
     /**
-     * Runs an action in restricted mode, which protects against server-side request forgery (SSRF).
-     * In this mode, the current thread cannot connect to link-local or cloud metadata addresses,
-     * even through a host name or a redirect.
+     * Runs an action in restricted mode, which protects against server-side request forgery (SSRF). In this mode, the
+     * current thread cannot connect to link-local or cloud metadata addresses, even through a host name or a redirect.
      */
-    public static <T, X extends Exception> T runRestricted(ScopedValue.CallableOp<T, X> action)
-            throws X {
+    public static <T, X extends Exception> T runRestricted(ScopedValue.CallableOp<T, X> action) throws X {
         return ScopedValue.where(RESTRICTED, true).call(action);
     }
 
     /**
-     * Resolves the host name and tries its addresses until one of them accepts the connection. The
-     * timeout also covers all later use of the connection, which is a {@link BoundedSocket}.
+     * Resolves the host name and tries its addresses until one of them accepts the connection. The timeout also covers
+     * all later use of the connection, which is a {@link BoundedSocket}.
      */
-    public static Socket connect(String host, int port, Duration timeout)
-            throws IOException, InterruptedException {
+    public static Socket connect(String host, int port, Duration timeout) throws IOException, InterruptedException {
         long deadline = System.nanoTime() + timeout.toNanos();
         return connect(List.of(resolve("tcp", host, timeout)), port, deadline);
     }
 
     /**
-     * Connects to the first address that accepts the connection (RFC 8305). The next address is
-     * tried as soon as an attempt fails, or in parallel after {@link #FALLBACK_DELAY}. One
-     * unresponsive address therefore cannot use up the timeout.
+     * Connects to the first address that accepts the connection (RFC 8305). The next address is tried as soon as an
+     * attempt fails, or in parallel after {@link #FALLBACK_DELAY}. One unresponsive address therefore cannot use up the
+     * timeout.
      *
      * @param deadline the deadline as a {@link System#nanoTime} value
      * @throws IOException with the first failure, if all attempts fail
@@ -114,8 +104,7 @@ public final class TcpDialer {
                     sockets.add(socket);
                     attempts.submit(() -> dial(socket, address, port));
                 }
-                Future<Socket> finished =
-                        attempts.poll(FALLBACK_DELAY.toNanos(), TimeUnit.NANOSECONDS);
+                Future<Socket> finished = attempts.poll(FALLBACK_DELAY.toNanos(), TimeUnit.NANOSECONDS);
                 if (finished != null && finished.state() == Future.State.SUCCESS) {
                     sockets.remove(finished.resultNow());
                     return finished.resultNow();
@@ -131,8 +120,7 @@ public final class TcpDialer {
         }
     }
 
-    private static Socket dial(BoundedSocket socket, InetAddress address, int port)
-            throws IOException {
+    private static Socket dial(BoundedSocket socket, InetAddress address, int port) throws IOException {
         try {
             socket.connect(new InetSocketAddress(address, port));
             return socket;
@@ -144,8 +132,7 @@ public final class TcpDialer {
     }
 
     /**
-     * Resolves a host and returns the addresses that the caller may connect to. The result is never
-     * empty.
+     * Resolves a host and returns the addresses that the caller may connect to. The result is never empty.
      *
      * @throws IOException if the lookup fails or all addresses are blocked
      */
@@ -155,14 +142,12 @@ public final class TcpDialer {
     }
 
     /**
-     * Verifies that the caller may reach a host through a proxy. A name that cannot be resolved
-     * locally is allowed, because the proxy resolves it.
+     * Verifies that the caller may reach a host through a proxy. A name that cannot be resolved locally is allowed,
+     * because the proxy resolves it.
      *
-     * @throws IOException if the caller runs in restricted mode and all addresses of the host are
-     *     blocked
+     * @throws IOException if the caller runs in restricted mode and all addresses of the host are blocked
      */
-    static void checkAllowed(String host, Duration timeout)
-            throws IOException, InterruptedException {
+    static void checkAllowed(String host, Duration timeout) throws IOException, InterruptedException {
         if (RESTRICTED.isBound()) {
             InetAddress[] all;
             try {
@@ -174,22 +159,18 @@ public final class TcpDialer {
         }
     }
 
-    private static InetAddress[] filterAllowed(String network, InetAddress[] all)
-            throws IOException {
+    private static InetAddress[] filterAllowed(String network, InetAddress[] all) throws IOException {
         if (!RESTRICTED.isBound()) {
             return all;
         }
-        InetAddress[] allowed =
-                Arrays.stream(all)
-                        .filter(address ->
-                                METADATA_NETWORKS.stream().noneMatch(net -> net.contains(address)))
-                        .toArray(InetAddress[]::new);
+        InetAddress[] allowed = Arrays.stream(all)
+                .filter(address -> METADATA_NETWORKS.stream().noneMatch(net -> net.contains(address)))
+                .toArray(InetAddress[]::new);
         if (allowed.length == 0) {
-            throw new IOException(
-                    ("dial %s: %s is a link-local address or a cloud metadata address; set "
-                                    + "enable_link_local_checks to let checks registered through the"
-                                    + " API connect to this address")
-                            .formatted(network, IpAddresses.shortest(all[0])));
+            throw new IOException(("dial %s: %s is a link-local address or a cloud metadata address; set "
+                            + "enable_link_local_checks to let checks registered through the"
+                            + " API connect to this address")
+                    .formatted(network, IpAddresses.shortest(all[0])));
         }
         return allowed;
     }
@@ -224,12 +205,9 @@ public final class TcpDialer {
         return switch (e) {
             case SocketTimeoutException _ -> "i/o timeout";
             case NoRouteToHostException _ -> "connect: no route to host";
-            case ConnectException _ when SystemError.CONNECTION_REFUSED.matches(e) ->
-                    "connect: connection refused";
-            case IOException _ when SystemError.NETWORK_UNREACHABLE.matches(e) ->
-                    "connect: network is unreachable";
-            case IOException _ when SystemError.CONNECTION_RESET.matches(e) ->
-                    "read: connection reset by peer";
+            case ConnectException _ when SystemError.CONNECTION_REFUSED.matches(e) -> "connect: connection refused";
+            case IOException _ when SystemError.NETWORK_UNREACHABLE.matches(e) -> "connect: network is unreachable";
+            case IOException _ when SystemError.CONNECTION_RESET.matches(e) -> "read: connection reset by peer";
             default -> String.valueOf(e.getMessage());
         };
     }

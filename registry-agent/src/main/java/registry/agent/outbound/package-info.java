@@ -1,6 +1,4 @@
-/**
- * Connections to targets that users configure, such as those of health checks and watch handlers.
- */
+/** Connections to targets that users configure, such as those of health checks and watch handlers. */
 @NullMarked
 package registry.agent.outbound;
 

@@ -10,11 +10,11 @@ import registry.agent.config.AgentConfig.ProcessConfig;
 import registry.common.os.SignalHandler;
 
 /**
- * The agent's signal handlers, which follow Consul 1.9.8. SIGHUP reloads the configuration, and
- * SIGUSR1 logs the metrics. Both are deferred until the agent has started.
+ * The agent's signal handlers, which follow Consul 1.9.8. SIGHUP reloads the configuration, and SIGUSR1 logs the
+ * metrics. Both are deferred until the agent has started.
  *
- * <p>SIGINT and SIGTERM stop the agent. The configuration determines whether the agent leaves the
- * cluster first. A second SIGINT or SIGTERM makes the agent exit immediately with status 1.
+ * <p>SIGINT and SIGTERM stop the agent. The configuration determines whether the agent leaves the cluster first. A
+ * second SIGINT or SIGTERM makes the agent exit immediately with status 1.
  */
 public final class Signals {
     private static final Logger log = LoggerFactory.getLogger(Signals.class);
@@ -23,10 +23,7 @@ public final class Signals {
 
     private final CompletableFuture<Actions> started = new CompletableFuture<>();
 
-    /**
-     * Installs the SIGHUP, SIGUSR1 and SIGALRM handlers. Call this before reading the
-     * configuration.
-     */
+    /** Installs the SIGHUP, SIGUSR1 and SIGALRM handlers. Call this before reading the configuration. */
     public Signals() {
         install("HUP", () -> started.join().reload().run());
         install("USR1", () -> started.join().logMetrics().run());
@@ -36,22 +33,15 @@ public final class Signals {
 
     /** Installs the SIGINT and SIGTERM handlers, which request an orderly shutdown. */
     public void installShutdownHandlers(Shutdown shutdown, ProcessConfig config) {
-        install(
-                "INT",
-                () -> onShutdownSignal(shutdown, "interrupt", !config.skipLeaveOnInterrupt()));
+        install("INT", () -> onShutdownSignal(shutdown, "interrupt", !config.skipLeaveOnInterrupt()));
         install(
                 "TERM",
-                () ->
-                        onShutdownSignal(
-                                shutdown,
-                                "terminated",
-                                config.leaveOnTerminate() && !isExecutableReplaced()));
+                () -> onShutdownSignal(shutdown, "terminated", config.leaveOnTerminate() && !isExecutableReplaced()));
     }
 
     /**
-     * Returns whether this process's executable has been replaced, as in a package upgrade. In that
-     * case, SIGTERM does not make the agent leave the cluster, because the new version is about to
-     * start.
+     * Returns whether this process's executable has been replaced, as in a package upgrade. In that case, SIGTERM does
+     * not make the agent leave the cluster, because the new version is about to start.
      */
     private static boolean isExecutableReplaced() {
         try {
@@ -62,8 +52,8 @@ public final class Signals {
     }
 
     /**
-     * Sets the actions for SIGHUP and SIGUSR1. Call this once the agent has started. Signals that
-     * arrived during startup are handled at that point.
+     * Sets the actions for SIGHUP and SIGUSR1. Call this once the agent has started. Signals that arrived during
+     * startup are handled at that point.
      */
     public void started(Runnable reload, Runnable logMetrics) {
         started.complete(new Actions(reload, logMetrics));
@@ -73,10 +63,7 @@ public final class Signals {
         try {
             SignalHandler.install(signal, action);
         } catch (ReflectiveOperationException e) {
-            log.warn(
-                    "failed to install signal handler: signal={} error=\"{}\"",
-                    signal,
-                    e.toString());
+            log.warn("failed to install signal handler: signal={} error=\"{}\"", signal, e.toString());
         }
     }
 

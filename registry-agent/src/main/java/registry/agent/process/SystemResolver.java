@@ -12,9 +12,9 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 
 /**
- * A resolver provider that makes the JVM use the system resolver, which follows {@code
- * nsswitch.conf}. It adds a timeout to lookups of the local host name. The JVM uses the first
- * provider that it finds, so this provider must precede the one in the dnsjava library.
+ * A resolver provider that makes the JVM use the system resolver, which follows {@code nsswitch.conf}. It adds a
+ * timeout to lookups of the local host name. The JVM uses the first provider that it finds, so this provider must
+ * precede the one in the dnsjava library.
  */
 public final class SystemResolver extends InetAddressResolverProvider {
     @Override
@@ -23,15 +23,14 @@ public final class SystemResolver extends InetAddressResolverProvider {
     }
 
     /**
-     * Wraps the system resolver so that a lookup of the local host name times out after one second.
-     * JGroups looks up that name during class loading but does not need the result. Without the
-     * timeout, an unresponsive DNS server would delay startup by ten seconds.
+     * Wraps the system resolver so that a lookup of the local host name times out after one second. JGroups looks up
+     * that name during class loading but does not need the result. Without the timeout, an unresponsive DNS server
+     * would delay startup by ten seconds.
      */
     static InetAddressResolver resolver(InetAddressResolver system, String localHostName) {
         return new InetAddressResolver() {
             @Override
-            public Stream<InetAddress> lookupByName(String host, LookupPolicy policy)
-                    throws UnknownHostException {
+            public Stream<InetAddress> lookupByName(String host, LookupPolicy policy) throws UnknownHostException {
                 if (!host.equals(localHostName)) {
                     return system.lookupByName(host, policy);
                 }

@@ -19,9 +19,9 @@ import registry.common.task.Clock;
 import registry.common.task.Loop;
 
 /**
- * A background task that reports this agent's readiness and status line to systemd and sends
- * watchdog pings. It runs only under systemd. Pings are skipped while the agent's HTTP API is
- * unresponsive, so that systemd restarts a hung agent.
+ * A background task that reports this agent's readiness and status line to systemd and sends watchdog pings. It runs
+ * only under systemd. Pings are skipped while the agent's HTTP API is unresponsive, so that systemd restarts a hung
+ * agent.
  */
 public final class SystemdStatus implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(SystemdStatus.class);
@@ -49,8 +49,8 @@ public final class SystemdStatus implements AutoCloseable {
     /**
      * Marks the agent as ready and enables watchdog pings.
      *
-     * @param api a client that is used to check that this agent's HTTP API responds before each
-     *     watchdog ping, or null to skip that check
+     * @param api a client that is used to check that this agent's HTTP API responds before each watchdog ping, or null
+     *     to skip that check
      * @param text the supplier of the status line
      */
     public void ready(@Nullable RegistryClient api, Supplier<String> text) {
@@ -85,10 +85,7 @@ public final class SystemdStatus implements AutoCloseable {
         // time.
         long pingIntervalNanos = watchdog / 3;
         systemd.status(text.get());
-        if (ready
-                && watchdog > 0
-                && nowNanos - lastPingNanos >= pingIntervalNanos
-                && isAlive(pingIntervalNanos)) {
+        if (ready && watchdog > 0 && nowNanos - lastPingNanos >= pingIntervalNanos && isAlive(pingIntervalNanos)) {
             systemd.alive();
             lastPingNanos = nowNanos;
         }
@@ -97,9 +94,7 @@ public final class SystemdStatus implements AutoCloseable {
 
     private Duration interval() {
         long watchdog = systemd.watchdog().toNanos();
-        return watchdog == 0
-                ? STATUS_INTERVAL
-                : Duration.ofNanos(Math.min(STATUS_INTERVAL.toNanos(), watchdog / 6));
+        return watchdog == 0 ? STATUS_INTERVAL : Duration.ofNanos(Math.min(STATUS_INTERVAL.toNanos(), watchdog / 6));
     }
 
     private boolean isAlive(long timeoutNanos) {
@@ -108,16 +103,15 @@ public final class SystemdStatus implements AutoCloseable {
             return true;
         }
         log.warn(
-                "skipping systemd watchdog ping because the local HTTP API is not "
-                        + "responding: address={}",
+                "skipping systemd watchdog ping because the local HTTP API is not " + "responding: address={}",
                 client.agent());
         return false;
     }
 
     /**
-     * Returns whether the HTTP API is responsive. Only a refused connection or a timeout counts as
-     * unresponsive. Any other outcome counts as responsive, even if the request is rejected by a
-     * limit or because the endpoint is blocked.
+     * Returns whether the HTTP API is responsive. Only a refused connection or a timeout counts as unresponsive. Any
+     * other outcome counts as responsive, even if the request is rejected by a limit or because the endpoint is
+     * blocked.
      */
     static boolean isResponsive(RegistryClient api, Duration timeout) {
         try {
@@ -142,15 +136,10 @@ public final class SystemdStatus implements AutoCloseable {
      * @param leaderAddress the leader's RPC address, or empty if there is no leader
      */
     public static String describe(
-            boolean server,
-            int expect,
-            Optional<String> leaderAddress,
-            List<Peer> members,
-            int services) {
-        List<Peer> servers =
-                members.stream()
-                        .filter(peer -> peer.server() && peer.state() == State.ALIVE)
-                        .toList();
+            boolean server, int expect, Optional<String> leaderAddress, List<Peer> members, int services) {
+        List<Peer> servers = members.stream()
+                .filter(peer -> peer.server() && peer.state() == State.ALIVE)
+                .toList();
         String registered = count(services, "service");
         if (!server) {
             return servers.isEmpty()
@@ -159,21 +148,16 @@ public final class SystemdStatus implements AutoCloseable {
         }
         if (leaderAddress.isPresent()) {
             String leader = leaderAddress.get();
-            String name =
-                    servers.stream()
-                            .filter(peer ->
-                                    leader.equals(
-                                            IpAddresses.withPort(peer.address(), peer.rpcPort())))
-                            .map(Peer::name)
-                            .findFirst()
-                            .orElse(leader);
-            return "leader %s, %s, %s"
-                    .formatted(name, count(Math.max(1, servers.size()), "server"), registered);
+            String name = servers.stream()
+                    .filter(peer -> leader.equals(IpAddresses.withPort(peer.address(), peer.rpcPort())))
+                    .map(Peer::name)
+                    .findFirst()
+                    .orElse(leader);
+            return "leader %s, %s, %s".formatted(name, count(Math.max(1, servers.size()), "server"), registered);
         }
         int missing = expect - servers.size();
         return missing > 0
-                ? "waiting for %s: %d of %d found"
-                        .formatted(count(missing, "more server"), servers.size(), expect)
+                ? "waiting for %s: %d of %d found".formatted(count(missing, "more server"), servers.size(), expect)
                 : "waiting for a leader among " + count(servers.size(), "server");
     }
 

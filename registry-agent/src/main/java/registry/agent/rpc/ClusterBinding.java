@@ -29,13 +29,11 @@ import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
 
 /**
- * Keeps a client agent attached to a single cluster, even if gossip also shows servers of other
- * clusters. The transport sends the selected cluster ID in every handshake, so requests reach only
- * servers of that cluster.
+ * Keeps a client agent attached to a single cluster, even if gossip also shows servers of other clusters. The transport
+ * sends the selected cluster ID in every handshake, so requests reach only servers of that cluster.
  *
- * <p>This class is idle while gossip shows live servers of the agent's cluster and of no other
- * cluster. Otherwise it polls each server for its status and passes the results to {@link
- * ClusterSelector}.
+ * <p>This class is idle while gossip shows live servers of the agent's cluster and of no other cluster. Otherwise it
+ * polls each server for its status and passes the results to {@link ClusterSelector}.
  */
 public final class ClusterBinding implements AutoCloseable {
     /** The file with the cluster ID, relative to the data directory. */
@@ -51,8 +49,7 @@ public final class ClusterBinding implements AutoCloseable {
     private final ServerStatusPoller monitor;
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private final Loop loop = new Loop("cluster-binding", Clock.SYSTEM, this::step);
-    private final BackgroundWriter fileWriter =
-            new BackgroundWriter("cluster-file", Clock.SYSTEM, this::write);
+    private final BackgroundWriter fileWriter = new BackgroundWriter("cluster-file", Clock.SYSTEM, this::write);
 
     private volatile Optional<String> clusterId;
     private volatile boolean hasNewJoinAddresses;
@@ -88,9 +85,7 @@ public final class ClusterBinding implements AutoCloseable {
         this.members = members;
         stored = read(file);
         voters = stored.voters();
-        selector =
-                new ClusterSelector(
-                        stored.selection(), members.joinAddresses(), Clock.SYSTEM.nanos());
+        selector = new ClusterSelector(stored.selection(), members.joinAddresses(), Clock.SYSTEM.nanos());
         clusterId = selector.clusterId();
         transport = new Transport(() -> clusterId().orElse(""), tls, keys);
         monitor = new ServerStatusPoller(transport, datacenter, nodeId, "", loop::wake);
@@ -125,20 +120,20 @@ public final class ClusterBinding implements AutoCloseable {
     }
 
     /**
-     * Returns the transport, which connects only to the selected cluster. Closing this binding also
-     * closes the transport.
+     * Returns the transport, which connects only to the selected cluster. Closing this binding also closes the
+     * transport.
      */
     Transport transport() {
         return transport;
     }
 
     /**
-     * Returns the RPC addresses at which the cluster's servers may be running. These are the
-     * addresses that servers advertise in gossip and the addresses of the known Raft voters. The
-     * voters are included so that an attacker cannot hide a server by forging gossip messages.
+     * Returns the RPC addresses at which the cluster's servers may be running. These are the addresses that servers
+     * advertise in gossip and the addresses of the known Raft voters. The voters are included so that an attacker
+     * cannot hide a server by forging gossip messages.
      *
-     * <p>The voters are omitted while this agent knows no other gossip member. This keeps the agent
-     * from registering in the catalog at a time when no other member could detect its failure.
+     * <p>The voters are omitted while this agent knows no other gossip member. This keeps the agent from registering in
+     * the catalog at a time when no other member could detect its failure.
      */
     Map<String, MembershipView.State> serverAddresses() {
         Map<String, MembershipView.State> addresses = ServerStatusPoller.proposedAddresses(members);
@@ -157,10 +152,7 @@ public final class ClusterBinding implements AutoCloseable {
         }
     }
 
-    /**
-     * Calls the listener now, and again whenever the cluster ID changes. The listener must not
-     * block.
-     */
+    /** Calls the listener now, and again whenever the cluster ID changes. The listener must not block. */
     public void onChange(Runnable listener) {
         listeners.add(listener);
         listener.run();
@@ -170,27 +162,21 @@ public final class ClusterBinding implements AutoCloseable {
     Optional<String> problem() {
         List<ServerStatus> responding = monitor.responses();
         Optional<String> selected = clusterId;
-        List<ServerStatus> own =
-                responding.stream()
-                        .filter(server -> selected.equals(Optional.of(server.clusterId())))
-                        .toList();
+        List<ServerStatus> own = responding.stream()
+                .filter(server -> selected.equals(Optional.of(server.clusterId())))
+                .toList();
         if (responding.isEmpty() || own.stream().anyMatch(ServerStatus::isServing)) {
             return Optional.empty();
         }
         if (!own.isEmpty()) {
             return firstProblem(own);
         }
-        String others =
-                responding.stream()
-                        .filter(server -> !server.clusterId().isEmpty())
-                        .map(status ->
-                                "%s (%s) belongs to cluster %s"
-                                        .formatted(
-                                                status.server().name(),
-                                                status.server().address(),
-                                                status.clusterId()))
-                        .sorted()
-                        .collect(Collectors.joining(", "));
+        String others = responding.stream()
+                .filter(server -> !server.clusterId().isEmpty())
+                .map(status -> "%s (%s) belongs to cluster %s"
+                        .formatted(status.server().name(), status.server().address(), status.clusterId()))
+                .sorted()
+                .collect(Collectors.joining(", "));
         if (others.isEmpty()) {
             return firstProblem(responding)
                     .or(() -> Optional.of("the reachable servers have not formed a cluster yet"));
@@ -225,8 +211,7 @@ public final class ClusterBinding implements AutoCloseable {
         }
         List<MembershipView.Peer> all = members.all();
         selector.update(
-                new ClusterSelector.View(
-                        all, members.joinAddresses(), members.joinTargets(), monitor.responses()),
+                new ClusterSelector.View(all, members.joinAddresses(), members.joinTargets(), monitor.responses()),
                 now);
         hasNewJoinAddresses = selector.hasNewJoinAddresses();
         Selection selection = selector.selection();
@@ -256,8 +241,8 @@ public final class ClusterBinding implements AutoCloseable {
     }
 
     /**
-     * Stops polling and clears the stored cluster ID, so that the agent selects a cluster again
-     * when it next starts. Waits for the write to the cluster file.
+     * Stops polling and clears the stored cluster ID, so that the agent selects a cluster again when it next starts.
+     * Waits for the write to the cluster file.
      */
     public void forget() {
         loop.close();

@@ -21,22 +21,17 @@ import registry.server.catalog.CatalogEndpoint;
 import registry.server.health.HealthEndpoint;
 
 /**
- * A {@link ServerClient} decorator that implements {@code ?dc=any}. A query for the instances of a
- * service goes to the local datacenter if it has a passing instance, and otherwise fails over to
- * the nearest datacenter that has one. If no datacenter has one, the query stays local. Other reads
- * go to the local datacenter, and writes are rejected. {@link AnyDatacenter} describes the returned
- * index.
+ * A {@link ServerClient} decorator that implements {@code ?dc=any}. A query for the instances of a service goes to the
+ * local datacenter if it has a passing instance, and otherwise fails over to the nearest datacenter that has one. If no
+ * datacenter has one, the query stays local. Other reads go to the local datacenter, and writes are rejected.
+ * {@link AnyDatacenter} describes the returned index.
  */
-public record DatacenterFailoverClient(ServerClient serverClient)
-        implements ServerClient.Forwarding {
+public record DatacenterFailoverClient(ServerClient serverClient) implements ServerClient.Forwarding {
     public static boolean isKnown(ServerClient servers, String datacenter) {
         return datacenter.equals(AnyDatacenter.NAME) || servers.datacenters().contains(datacenter);
     }
 
-    /**
-     * The cause of the error for a search that found no usable instance, and could not query every
-     * datacenter.
-     */
+    /** The cause of the error for a search that found no usable instance, and could not query every datacenter. */
     private static final class IncompleteSearchException extends Exception {
         /** The codes of the datacenters that responded. */
         private final BitSet searched;
@@ -48,8 +43,8 @@ public record DatacenterFailoverClient(ServerClient serverClient)
     }
 
     /**
-     * Returns whether a query's error shows that its earlier response is outdated, because the
-     * datacenter of that response has reported that it no longer has a passing instance.
+     * Returns whether a query's error shows that its earlier response is outdated, because the datacenter of that
+     * response has reported that it no longer has a passing instance.
      */
     static boolean invalidates(ApiException error, long earlierIndex) {
         return error.getCause() instanceof IncompleteSearchException search
@@ -59,13 +54,11 @@ public record DatacenterFailoverClient(ServerClient serverClient)
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
         // A real datacenter named "any" takes precedence.
-        if (!request.datacenter().equals(AnyDatacenter.NAME)
-                || datacenters().contains(AnyDatacenter.NAME)) {
+        if (!request.datacenter().equals(AnyDatacenter.NAME) || datacenters().contains(AnyDatacenter.NAME)) {
             return serverClient.call(request);
         }
         if (request.isWrite()) {
-            throw ApiException.badRequest(
-                    "dc=any is only supported for reads; specify a datacenter for writes");
+            throw ApiException.badRequest("dc=any is only supported for reads; specify a datacenter for writes");
         }
         ServerRequest query = request.in("");
         if (query.route() != HealthEndpoint.SERVICE && query.route() != CatalogEndpoint.SERVICE) {
@@ -78,8 +71,7 @@ public record DatacenterFailoverClient(ServerClient serverClient)
             var reads = new ArrayList<Callable<ApiResponse>>(selection.elsewhere());
             // Wait with the probe. It has the same index as a catalog query, which a failing
             // check would not wake.
-            ServerRequest next =
-                    probe.waiting(AnyDatacenter.raftIndex(query.minIndex()), query.maxWait());
+            ServerRequest next = probe.waiting(AnyDatacenter.raftIndex(query.minIndex()), query.maxWait());
             ServerClient selectedServers = selection.target().servers();
             reads.add(() -> selectedServers.call(next));
             awaitAny(reads);
@@ -93,8 +85,7 @@ public record DatacenterFailoverClient(ServerClient serverClient)
         if (selection.lost() != null && !hasUsableInstance(response)) {
             throw selection.lost();
         }
-        return response.withIndex(
-                AnyDatacenter.index(Math.max(1, response.index()), target.code()));
+        return response.withIndex(AnyDatacenter.index(Math.max(1, response.index()), target.code()));
     }
 
     /**
@@ -105,9 +96,9 @@ public record DatacenterFailoverClient(ServerClient serverClient)
     private record Target(ServerClient servers, int code) {}
 
     /**
-     * Returns the local datacenter, followed by up to 63 remote ones in order of round-trip time.
-     * The {@link Target#code} of a remote datacenter is derived from its position in alphabetical
-     * order, so the code does not change when round-trip times do.
+     * Returns the local datacenter, followed by up to 63 remote ones in order of round-trip time. The
+     * {@link Target#code} of a remote datacenter is derived from its position in alphabetical order, so the code does
+     * not change when round-trip times do.
      */
     private List<Target> targets() {
         List<String> names = serverClient.datacenters();
@@ -150,13 +141,15 @@ public record DatacenterFailoverClient(ServerClient serverClient)
     /**
      * The result of selecting a datacenter for a query.
      *
-     * @param elsewhere a blocking query for each datacenter that was queried and had no passing
-     *     instance. Each query returns when the instances in its datacenter change.
-     * @param lost the reason why the search was incomplete: a datacenter could not be queried, or
-     *     discovery has not finished. Null if the search was complete or found a passing instance.
+     * @param elsewhere a blocking query for each datacenter that was queried and had no passing instance. Each query
+     *     returns when the instances in its datacenter change.
+     * @param lost the reason why the search was incomplete: a datacenter could not be queried, or discovery has not
+     *     finished. Null if the search was complete or found a passing instance.
      */
     private record Selection(
-            Target target, List<Callable<ApiResponse>> elsewhere, @Nullable ApiException lost) {}
+            Target target,
+            List<Callable<ApiResponse>> elsewhere,
+            @Nullable ApiException lost) {}
 
     /** Selects the first datacenter with a passing instance, or the local one if there is none. */
     private Selection select(ServerRequest probe, Duration maxWait) throws InterruptedException {
@@ -171,8 +164,7 @@ public record DatacenterFailoverClient(ServerClient serverClient)
                     return new Selection(target, elsewhere, null);
                 }
                 searched.set(target.code());
-                elsewhere.add(
-                        () -> target.servers().call(probe.waiting(response.index(), maxWait)));
+                elsewhere.add(() -> target.servers().call(probe.waiting(response.index(), maxWait)));
             } catch (ApiException e) {
                 if (target.code() == 0) {
                     throw e;
@@ -182,18 +174,15 @@ public record DatacenterFailoverClient(ServerClient serverClient)
         }
         lost = lost == null ? discoveryError(probe) : lost;
         if (lost != null) {
-            lost =
-                    new ApiException(
-                            lost.kind(), lost.text(), new IncompleteSearchException(searched));
+            lost = new ApiException(lost.kind(), lost.text(), new IncompleteSearchException(searched));
         }
         return new Selection(targets.getFirst(), elsewhere, lost);
     }
 
     /**
-     * Returns an error if some remote datacenters may not have been discovered yet, and otherwise
-     * null. To find out, this method sends a query to the nonexistent datacenter "any". That query
-     * fails with {@code UNREACHABLE} while discovery is incomplete, and with a different error
-     * afterward.
+     * Returns an error if some remote datacenters may not have been discovered yet, and otherwise null. To find out,
+     * this method sends a query to the nonexistent datacenter "any". That query fails with {@code UNREACHABLE} while
+     * discovery is incomplete, and with a different error afterward.
      */
     private @Nullable ApiException discoveryError(ServerRequest probe) throws InterruptedException {
         try {

@@ -17,21 +17,17 @@ import registry.rpc.RpcTarget;
 import registry.rpc.transport.Transport;
 
 /**
- * The RPC client that a server uses to reach the servers of a remote datacenter. Unlike a client
- * agent's {@link RpcClient}, it takes the addresses from the {@link WanDirectory} instead of
- * gossip.
+ * The RPC client that a server uses to reach the servers of a remote datacenter. Unlike a client agent's
+ * {@link RpcClient}, it takes the addresses from the {@link WanDirectory} instead of gossip.
  *
- * <p>While no server responds, requests wait and retry. After seven seconds the datacenter is
- * considered unreachable, and requests fail fast until a server responds again.
+ * <p>While no server responds, requests wait and retry. After seven seconds the datacenter is considered unreachable,
+ * and requests fail fast until a server responds again.
  */
 final class RemoteDatacenterClient extends RpcClient {
     private static final Logger log = LoggerFactory.getLogger(RemoteDatacenterClient.class);
-    private static final long UNREACHABLE_TIMEOUT_NANOS =
-            TimeUnit.MILLISECONDS.toNanos(LEADER_WAIT_TIMEOUT_MILLIS);
+    private static final long UNREACHABLE_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(LEADER_WAIT_TIMEOUT_MILLIS);
 
-    /**
-     * The interval between status requests while idle. It is long in order to minimize WAN traffic.
-     */
+    /** The interval between status requests while idle. It is long in order to minimize WAN traffic. */
     private static final long IDLE_PROBE_INTERVAL_MILLIS = 30_000;
 
     private static final int MAX_VOTERS = 16;
@@ -48,9 +44,8 @@ final class RemoteDatacenterClient extends RpcClient {
     private volatile List<String> voters = List.of();
 
     /**
-     * The time from which the datacenter's downtime is measured. While the datacenter is
-     * responsive, this is the time of the latest health check. During an outage, it is the time of
-     * the first check that found no responsive server.
+     * The time from which the datacenter's downtime is measured. While the datacenter is responsive, this is the time
+     * of the latest health check. During an outage, it is the time of the first check that found no responsive server.
      */
     private volatile long lastResponsiveNanos = System.nanoTime();
 
@@ -79,27 +74,24 @@ final class RemoteDatacenterClient extends RpcClient {
     }
 
     boolean isResponsive(String address) {
-        return servers().stream()
-                .anyMatch(server -> server.address.equals(address) && server.isResponsive());
+        return servers().stream().anyMatch(server -> server.address.equals(address) && server.isResponsive());
     }
 
     /**
-     * Returns the addresses of the voters that the responsive servers report, or the previous
-     * result if there is no such report. Two kinds of servers are ignored: one without a leader,
-     * whose list may be outdated, and one that does not list the address at which it was reached,
-     * as happens behind NAT.
+     * Returns the addresses of the voters that the responsive servers report, or the previous result if there is no
+     * such report. Two kinds of servers are ignored: one without a leader, whose list may be outdated, and one that
+     * does not list the address at which it was reached, as happens behind NAT.
      */
     List<String> learnVoters() {
-        List<String> reported =
-                servers().stream()
-                        .filter(server ->
-                                server.isResponsive() && !server.status.leader().isEmpty())
-                        .filter(server -> server.status.peers().contains(server.address))
-                        .flatMap(server -> server.status.peers().stream())
-                        .filter(IpAddresses::isIpWithPort)
-                        .distinct()
-                        .limit(MAX_VOTERS)
-                        .toList();
+        List<String> reported = servers().stream()
+                .filter(server ->
+                        server.isResponsive() && !server.status.leader().isEmpty())
+                .filter(server -> server.status.peers().contains(server.address))
+                .flatMap(server -> server.status.peers().stream())
+                .filter(IpAddresses::isIpWithPort)
+                .distinct()
+                .limit(MAX_VOTERS)
+                .toList();
         if (!reported.isEmpty()) {
             voters = reported;
         }
@@ -134,9 +126,7 @@ final class RemoteDatacenterClient extends RpcClient {
                         datacenter);
             }
         }
-        return idle && anyResponsive && pendingCalls() == 0
-                ? IDLE_PROBE_INTERVAL_MILLIS
-                : delayMillis;
+        return idle && anyResponsive && pendingCalls() == 0 ? IDLE_PROBE_INTERVAL_MILLIS : delayMillis;
     }
 
     @Override
@@ -165,10 +155,7 @@ final class RemoteDatacenterClient extends RpcClient {
     protected ApiException noServerError() {
         return new ApiException(
                 isUnreachable() ? ApiException.Kind.UNREACHABLE : ApiException.Kind.NO_LEADER,
-                "Remote DC has no server currently reachable: "
-                        + datacenter
-                        + ": "
-                        + unreachableReason());
+                "Remote DC has no server currently reachable: " + datacenter + ": " + unreachableReason());
     }
 
     private boolean isUnreachable() {
@@ -184,10 +171,9 @@ final class RemoteDatacenterClient extends RpcClient {
     }
 
     /**
-     * Returns the remote servers as WAN members, with the addresses at which this server reaches
-     * them. The reported state may be out of date, because the servers are probed only every 30
-     * seconds while no requests are sent to them. This method also triggers a health check, so that
-     * the next call returns fresher data.
+     * Returns the remote servers as WAN members, with the addresses at which this server reaches them. The reported
+     * state may be out of date, because the servers are probed only every 30 seconds while no requests are sent to
+     * them. This method also triggers a health check, so that the next call returns fresher data.
      */
     List<Member> members() {
         requestHealthCheck();

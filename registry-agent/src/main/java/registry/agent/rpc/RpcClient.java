@@ -35,13 +35,13 @@ import registry.rpc.transport.Transport;
 /**
  * The RPC client that a client agent uses to reach the servers.
  *
- * <p>Server addresses come from gossip, and the client keeps a connection to each server. A server
- * whose connection works is used even if gossip suspects that it has failed. Requests other than
- * stale reads go to the leader if possible, which saves a forwarding hop.
+ * <p>Server addresses come from gossip, and the client keeps a connection to each server. A server whose connection
+ * works is used even if gossip suspects that it has failed. Requests other than stale reads go to the leader if
+ * possible, which saves a forwarding hop.
  *
- * <p>To detect unresponsive servers and leader changes, the client probes the servers with status
- * requests. A round of probes runs every 500 ms while the client is active. While the client is
- * idle, the interval grows with the cluster size. Each round probes the following servers:
+ * <p>To detect unresponsive servers and leader changes, the client probes the servers with status requests. A round of
+ * probes runs every 500 ms while the client is active. While the client is idle, the interval grows with the cluster
+ * size. Each round probes the following servers:
  *
  * <ul>
  *   <li>One server, which is chosen in round-robin order.
@@ -51,8 +51,8 @@ import registry.rpc.transport.Transport;
  *   <li>All servers, if no leader is known or if the client is active and has pending calls.
  * </ul>
  *
- * <p>If a server does not respond to a probe, the client prefers other servers for new requests. It
- * also moves that server's pending requests to another server if they are safe to retry.
+ * <p>If a server does not respond to a probe, the client prefers other servers for new requests. It also moves that
+ * server's pending requests to another server if they are safe to retry.
  *
  * <p>This class is thread-safe.
  */
@@ -61,8 +61,8 @@ public class RpcClient extends RetryingServerClient {
     static final long PROBE_INTERVAL_MILLIS = 500;
 
     /**
-     * The target number of probes per second from all idle agents together. Each agent derives its
-     * idle probe interval from this rate and the cluster size.
+     * The target number of probes per second from all idle agents together. Each agent derives its idle probe interval
+     * from this rate and the cluster size.
      */
     private static final int IDLE_PROBES_PER_SECOND = 5;
 
@@ -74,8 +74,8 @@ public class RpcClient extends RetryingServerClient {
     private static final long MAX_PROBE_BACKOFF_MILLIS = 8_000;
 
     /**
-     * How long one server may wait for a leader before the request is sent to another server. The
-     * wait is limited because the first server may be partitioned from the rest of the cluster.
+     * How long one server may wait for a leader before the request is sent to another server. The wait is limited
+     * because the first server may be partitioned from the rest of the cluster.
      */
     private static final int SERVER_LEADER_WAIT_MILLIS = 2_000;
 
@@ -88,8 +88,8 @@ public class RpcClient extends RetryingServerClient {
     private final Map<String, Candidate> candidates = new ConcurrentSkipListMap<>();
 
     /**
-     * The address of the server that receives stale reads. This server also receives all other
-     * requests while the leader is unavailable.
+     * The address of the server that receives stale reads. This server also receives all other requests while the
+     * leader is unavailable.
      */
     private volatile String current = "";
 
@@ -106,10 +106,7 @@ public class RpcClient extends RetryingServerClient {
         private MembershipView.@Nullable State state;
         private volatile boolean unresponsive;
 
-        /**
-         * The time of the last failed probe. The next probe waits at least {@link #backoffMillis}
-         * from then.
-         */
+        /** The time of the last failed probe. The next probe waits at least {@link #backoffMillis} from then. */
         private volatile long lastFailedProbeNanos;
 
         private volatile long backoffMillis;
@@ -134,8 +131,8 @@ public class RpcClient extends RetryingServerClient {
         }
 
         /**
-         * Records a round-trip time. Load on either host can only inflate a measurement, so a lower
-         * sample replaces the estimate, and a higher one raises it by at most 25%.
+         * Records a round-trip time. Load on either host can only inflate a measurement, so a lower sample replaces the
+         * estimate, and a higher one raises it by at most 25%.
          */
         void recordRoundTrip(long nanos) {
             long before = roundTripNanos;
@@ -158,15 +155,9 @@ public class RpcClient extends RetryingServerClient {
         binding.onChange(() -> candidates.values().forEach(server -> server.remote.dialNow()));
     }
 
-    private RpcClient(
-            MembershipView members,
-            Transport transport,
-            String nodeId,
-            @Nullable ClusterBinding binding) {
+    private RpcClient(MembershipView members, Transport transport, String nodeId, @Nullable ClusterBinding binding) {
         this(
-                binding == null
-                        ? () -> ServerStatusPoller.proposedAddresses(members)
-                        : binding::serverAddresses,
+                binding == null ? () -> ServerStatusPoller.proposedAddresses(members) : binding::serverAddresses,
                 members::isJoining,
                 () -> members.all().size(),
                 transport,
@@ -184,8 +175,7 @@ public class RpcClient extends RetryingServerClient {
      * @param joining whether the agent is still joining, so that the server list may be incomplete
      * @param agentCount supplies the number of agents that probe these servers
      * @param protocol creates the protocol, given a listener for opened and closed connections
-     * @param expectedPeerId the ID that the servers must present in the handshake, or empty to
-     *     accept any
+     * @param expectedPeerId the ID that the servers must present in the handshake, or empty to accept any
      */
     RpcClient(
             Supplier<Map<String, MembershipView.State>> members,
@@ -208,8 +198,8 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /**
-     * Handles a connection that has opened or closed. Resets the probe backoff of every server, and
-     * requests a health check.
+     * Handles a connection that has opened or closed. Resets the probe backoff of every server, and requests a health
+     * check.
      */
     private void onConnectionChange(PeerConnection connection) {
         candidates.values().forEach(server -> server.backoffMillis = 0);
@@ -232,10 +222,7 @@ public class RpcClient extends RetryingServerClient {
         int next = probeCounter++ % Math.max(1, candidates.size());
         for (Candidate server : candidates.values()) {
             boolean isNext = next-- == 0 || (!idle && server.address.equals(current));
-            if (isNext
-                    || probeAll
-                    || !server.isResponsive()
-                    || server.remote.hasRetriableRequests()) {
+            if (isNext || probeAll || !server.isResponsive() || server.remote.hasRetriableRequests()) {
                 probe(server);
             }
         }
@@ -248,21 +235,18 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /**
-     * Updates the list of servers. Connects to each new address, and disconnects from each address
-     * that is no longer listed. A server that gossip reports as failed stays in the list, because
-     * it may recover at any time.
+     * Updates the list of servers. Connects to each new address, and disconnects from each address that is no longer
+     * listed. A server that gossip reports as failed stays in the list, because it may recover at any time.
      */
     final synchronized void refreshServers() {
         Map<String, MembershipView.State> servers = members.get();
-        candidates
-                .values()
-                .removeIf(server -> {
-                    boolean gone = !servers.containsKey(server.address);
-                    if (gone) {
-                        server.remote.close();
-                    }
-                    return gone;
-                });
+        candidates.values().removeIf(server -> {
+            boolean gone = !servers.containsKey(server.address);
+            if (gone) {
+                server.remote.close();
+            }
+            return gone;
+        });
         servers.forEach((address, state) -> {
             Candidate server = candidates.computeIfAbsent(address, this::dial);
             if (state != server.state) {
@@ -277,12 +261,8 @@ public class RpcClient extends RetryingServerClient {
 
     private Candidate dial(String address) {
         InetSocketAddress socketAddress = IpAddresses.socketAddress(address);
-        PeerDialer peer =
-                transport.dial(
-                        expectedPeerId,
-                        protocol,
-                        () -> hasCluster() ? socketAddress : null,
-                        MAX_RECONNECT_DELAY_MILLIS);
+        PeerDialer peer = transport.dial(
+                expectedPeerId, protocol, () -> hasCluster() ? socketAddress : null, MAX_RECONNECT_DELAY_MILLIS);
         return new Candidate(new RemoteServer(address, peer, false));
     }
 
@@ -293,8 +273,7 @@ public class RpcClient extends RetryingServerClient {
 
     /** Requests the status of a server, with exponential backoff while it does not respond. */
     private void probe(Candidate server) {
-        if (System.nanoTime() - server.lastFailedProbeNanos
-                < TimeUnit.MILLISECONDS.toNanos(server.backoffMillis)) {
+        if (System.nanoTime() - server.lastFailedProbeNanos < TimeUnit.MILLISECONDS.toNanos(server.backoffMillis)) {
             return;
         }
         server.remote.requestStatus(
@@ -302,9 +281,8 @@ public class RpcClient extends RetryingServerClient {
                     server.recordRoundTrip(nanos);
                     server.unresponsive = false;
                     server.backoffMillis = 0;
-                    boolean hasChanged =
-                            !status.leader().equals(server.status.leader())
-                                    || !status.peers().equals(server.status.peers());
+                    boolean hasChanged = !status.leader().equals(server.status.leader())
+                            || !status.peers().equals(server.status.peers());
                     server.status = status;
                     abandonIfLagging(server);
                     if (hasChanged) {
@@ -313,15 +291,11 @@ public class RpcClient extends RetryingServerClient {
                 },
                 () -> {
                     server.backoffMillis =
-                            Math.min(
-                                    2 * server.backoffMillis + PROBE_INTERVAL_MILLIS,
-                                    MAX_PROBE_BACKOFF_MILLIS);
+                            Math.min(2 * server.backoffMillis + PROBE_INTERVAL_MILLIS, MAX_PROBE_BACKOFF_MILLIS);
                     server.lastFailedProbeNanos = System.nanoTime();
                     if (!server.unresponsive) {
                         server.unresponsive = true;
-                        log.warn(
-                                "server is not responding, preferring other servers: server={}",
-                                server.address);
+                        log.warn("server is not responding, preferring other servers: server={}", server.address);
                     }
                     // Abort this server's pending requests that are safe to retry, so that they
                     // move to another server. Skip this if no server is responsive, because the
@@ -333,8 +307,8 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /**
-     * Returns the address of the current leader. If the responsive servers disagree, returns the
-     * address that is reported most often. Returns empty if no responsive server knows a leader.
+     * Returns the address of the current leader. If the responsive servers disagree, returns the address that is
+     * reported most often. Returns empty if no responsive server knows a leader.
      */
     @Override
     public Optional<String> leaderAddress() {
@@ -344,7 +318,8 @@ public class RpcClient extends RetryingServerClient {
             String seen = server.status.leader();
             if (server.isResponsive()
                     && !seen.isEmpty()
-                    && votes.merge(seen, 1, Integer::sum) > leader.map(votes::get).orElse(0)) {
+                    && votes.merge(seen, 1, Integer::sum)
+                            > leader.map(votes::get).orElse(0)) {
                 leader = Optional.of(seen);
             }
         }
@@ -363,8 +338,8 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /**
-     * Returns a field of the status that the leader reported. If the leader is unavailable or its
-     * value is empty, returns the first non-empty value from another responsive server.
+     * Returns a field of the status that the leader reported. If the leader is unavailable or its value is empty,
+     * returns the first non-empty value from another responsive server.
      */
     private List<String> reportedByServers(Function<RemoteServer.Status, List<String>> field) {
         Candidate leaderCandidate = leaderAddress().map(candidates::get).orElse(null);
@@ -392,8 +367,7 @@ public class RpcClient extends RetryingServerClient {
         // Keep using the current server unless another one is more up to date. Switching between
         // servers could make the indexes of stale reads go backward.
         Candidate currentServer = candidates.get(current);
-        Candidate best =
-                currentServer != null && isUsable(currentServer, failed) ? currentServer : null;
+        Candidate best = currentServer != null && isUsable(currentServer, failed) ? currentServer : null;
         Candidate last = null;
         for (Candidate server : candidates.values()) {
             if (isUsable(server, failed) && (best == null || server.isFresherThan(best))) {
@@ -409,14 +383,13 @@ public class RpcClient extends RetryingServerClient {
     }
 
     /**
-     * Aborts the given server's pending requests if that server is lagging and another server is up
-     * to date. The aborted requests are then retried on another server. Only requests that are safe
-     * to retry, such as blocking queries, are aborted.
+     * Aborts the given server's pending requests if that server is lagging and another server is up to date. The
+     * aborted requests are then retried on another server. Only requests that are safe to retry, such as blocking
+     * queries, are aborted.
      */
     private void abandonIfLagging(Candidate server) {
         boolean hasCurrentServer =
-                candidates.values().stream()
-                        .anyMatch(other -> other.isResponsive() && other.isCurrent());
+                candidates.values().stream().anyMatch(other -> other.isResponsive() && other.isCurrent());
         if (!server.isCurrent() && hasCurrentServer) {
             server.remote.abandon();
         }
@@ -441,11 +414,9 @@ public class RpcClient extends RetryingServerClient {
         if (problem.isPresent() || binding == null || binding.clusterId().isPresent()) {
             return problem;
         }
-        return Optional.of(
-                "this agent has not reached a server yet%s. %s"
-                        .formatted(
-                                candidates.isEmpty() ? "" : " (" + unreachableReason() + ")",
-                                ServerStatus.CONNECTION_ADVICE));
+        return Optional.of("this agent has not reached a server yet%s. %s"
+                .formatted(
+                        candidates.isEmpty() ? "" : " (" + unreachableReason() + ")", ServerStatus.CONNECTION_ADVICE));
     }
 
     private Optional<String> bindingProblem() {

@@ -13,8 +13,8 @@ import registry.rpc.ServerRequest;
 import registry.server.preparedquery.QueryEndpoint;
 
 /**
- * A {@link ServerClient} decorator that implements {@code translate_wan_addrs}. In responses from
- * other datacenters, it replaces node and service addresses with their WAN tagged addresses.
+ * A {@link ServerClient} decorator that implements {@code translate_wan_addrs}. In responses from other datacenters, it
+ * replaces node and service addresses with their WAN tagged addresses.
  */
 public record WanAddressTranslator(ServerClient serverClient, String localDatacenter)
         implements ServerClient.Forwarding {
@@ -22,8 +22,7 @@ public record WanAddressTranslator(ServerClient serverClient, String localDatace
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
         boolean isRemote = !request.datacenter().isEmpty();
-        return ((isRemote && request.route().has(RouteFlag.ADDRESSES))
-                        || request.route() == QueryEndpoint.EXECUTE)
+        return ((isRemote && request.route().has(RouteFlag.ADDRESSES)) || request.route() == QueryEndpoint.EXECUTE)
                 ? translated(serverClient.call(request.streamed(false)), request.pretty())
                 : serverClient.call(request);
     }
@@ -61,9 +60,8 @@ public record WanAddressTranslator(ServerClient serverClient, String localDatace
     }
 
     /**
-     * Returns {@code wan_ipv4} or {@code wan_ipv6}, according to the family of the address, or else
-     * {@code wan}, or an empty string. The first two default to the address itself, and such a
-     * default does not hide {@code wan}.
+     * Returns {@code wan_ipv4} or {@code wan_ipv6}, according to the family of the address, or else {@code wan}, or an
+     * empty string. The first two default to the address itself, and such a default does not hide {@code wan}.
      */
     private static String wanAddress(String address, JsonNode tagged) {
         String ofFamily = address(tagged.path(IpAddresses.isV6(address) ? "wan_ipv6" : "wan_ipv4"));

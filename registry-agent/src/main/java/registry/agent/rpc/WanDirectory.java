@@ -37,17 +37,15 @@ import registry.rpc.transport.Transport;
 import registry.rpc.transport.TransportTls;
 
 /**
- * The directory of remote datacenters, discovered from the servers listed in {@code
- * retry_join_wan}.
+ * The directory of remote datacenters, discovered from the servers listed in {@code retry_join_wan}.
  *
- * <p>Each address is dialed until the handshake reveals its datacenter. The {@link
- * RemoteDatacenterClient} for that datacenter then maintains the connection. If a server stops
- * responding, discovery starts again for its address, because the server may rejoin as part of a
- * different datacenter.
+ * <p>Each address is dialed until the handshake reveals its datacenter. The {@link RemoteDatacenterClient} for that
+ * datacenter then maintains the connection. If a server stops responding, discovery starts again for its address,
+ * because the server may rejoin as part of a different datacenter.
  *
- * <p>If connections are authenticated, a client also uses the voters that its servers report, so
- * the federation survives their replacement. It verifies them like configured addresses. They are
- * not stored, and nothing is learned from incoming connections.
+ * <p>If connections are authenticated, a client also uses the voters that its servers report, so the federation
+ * survives their replacement. It verifies them like configured addresses. They are not stored, and nothing is learned
+ * from incoming connections.
  *
  * <p>This class is thread-safe.
  */
@@ -55,9 +53,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WanDirectory.class);
     private static final long MAX_RECONNECT_DELAY_MILLIS = 2_000;
 
-    /**
-     * The time after the first lookups by which all running servers are expected to be discovered.
-     */
+    /** The time after the first lookups by which all running servers are expected to be discovered. */
     static final long DISCOVERY_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(15);
 
     /** When the first lookups ended. Valid once {@link #isFirstLookupPending} is false. */
@@ -105,16 +101,10 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
         this.tls = tls;
         this.keys = keys;
         this.transport = transport("");
-        autoJoin =
-                config.wan().autoJoin().stream()
-                        .map(entry ->
-                                new AutoJoinPoller(
-                                        entry,
-                                        config.wan().interval(),
-                                        () -> false,
-                                        resolver::wake,
-                                        Clock.SYSTEM))
-                        .toList();
+        autoJoin = config.wan().autoJoin().stream()
+                .map(entry ->
+                        new AutoJoinPoller(entry, config.wan().interval(), () -> false, resolver::wake, Clock.SYSTEM))
+                .toList();
     }
 
     /** Starts discovery in the background. */
@@ -126,8 +116,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     /**
      * Creates a transport for the servers of a datacenter.
      *
-     * @param datacenter the datacenter that the server certificates must name, or empty if it is
-     *     not known yet
+     * @param datacenter the datacenter that the server certificates must name, or empty if it is not known yet
      */
     private Transport transport(String datacenter) {
         return new Transport(
@@ -137,8 +126,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     /**
-     * Resolves the configured names periodically, because their DNS records may change, and dials
-     * the addresses that have no responsive connection.
+     * Resolves the configured names periodically, because their DNS records may change, and dials the addresses that
+     * have no responsive connection.
      */
     private Duration resolveAll() {
         List<Entry> current = new ArrayList<>();
@@ -154,8 +143,8 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
                 Set<String> addresses = new HashSet<>();
                 poller.addresses().forEach(address -> addresses.addAll(resolve(address)));
                 // A tag often covers client agents too, which never respond.
-                long delayMillis =
-                        Math.max(MAX_RECONNECT_DELAY_MILLIS, config.wan().interval().toMillis());
+                long delayMillis = Math.max(
+                        MAX_RECONNECT_DELAY_MILLIS, config.wan().interval().toMillis());
                 current.add(new Entry(poller.name(), addresses, delayMillis));
             }
         }
@@ -197,10 +186,9 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     /** Returns whether an entry should lead to another datacenter, but has not for an interval. */
     private boolean isUnresponsive(Entry entry) {
         String local = config.node().datacenter();
-        List<String> others =
-                entry.addresses().stream()
-                        .filter(address -> !local.equals(datacenterByAddress.get(address)))
-                        .toList();
+        List<String> others = entry.addresses().stream()
+                .filter(address -> !local.equals(datacenterByAddress.get(address)))
+                .toList();
         if (!others.stream().allMatch(this::isSilent)) {
             return false;
         }
@@ -210,8 +198,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
         }
         // The other addresses have never responded. If another entry works, this one is probably
         // the tag of this datacenter, and they are its client agents.
-        return !others.isEmpty()
-                && datacenterByAddress.keySet().stream().noneMatch(this::isConnected);
+        return !others.isEmpty() && datacenterByAddress.keySet().stream().noneMatch(this::isConnected);
     }
 
     private boolean isSilent(String address) {
@@ -236,76 +223,52 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
             // use the server RPC port instead.
             boolean isGossipPort = hostPort.port() == config.ports().serfWan();
             for (InetAddress ip : InetAddress.getAllByName(hostPort.host())) {
-                resolved.add(
-                        IpAddresses.withPort(
-                                IpAddresses.shortest(ip), isGossipPort ? port : hostPort.port()));
+                resolved.add(IpAddresses.withPort(IpAddresses.shortest(ip), isGossipPort ? port : hostPort.port()));
             }
         } catch (IOException e) {
-            log.warn(
-                    "failed to resolve retry_join_wan address: name={} error={}",
-                    name,
-                    e.getMessage());
+            log.warn("failed to resolve retry_join_wan address: name={} error={}", name, e.getMessage());
         }
         return resolved;
     }
 
     private Discovery startDiscovery(String address, long maxReconnectDelayMillis) {
-        Protocol protocol =
-                RpcProtocols.wanClient(
-                        config.node().datacenter(),
-                        connection -> {
-                            if (connection.isOpen()) {
-                                onDiscovered(address, connection.peer());
-                            }
-                        });
+        Protocol protocol = RpcProtocols.wanClient(config.node().datacenter(), connection -> {
+            if (connection.isOpen()) {
+                onDiscovered(address, connection.peer());
+            }
+        });
         PeerDialer dialer =
-                transport.dial(
-                        "",
-                        protocol,
-                        () -> IpAddresses.socketAddress(address),
-                        maxReconnectDelayMillis);
+                transport.dial("", protocol, () -> IpAddresses.socketAddress(address), maxReconnectDelayMillis);
         return new Discovery(dialer, Clock.PLATFORM.nanos());
     }
 
     private void onDiscovered(String address, String datacenter) {
         if (!datacenter.equals(datacenterByAddress.put(address, datacenter))) {
-            log.info(
-                    "discovered retry_join_wan server: address={} datacenter={}",
-                    address,
-                    datacenter);
+            log.info("discovered retry_join_wan server: address={} datacenter={}", address, datacenter);
         }
         if (!datacenter.equals(config.node().datacenter())) {
             clients.computeIfAbsent(
                             datacenter,
-                            name ->
-                                    new RemoteDatacenterClient(
-                                            config.node().datacenter(),
-                                            name,
-                                            transport(name),
-                                            () -> addresses(name)))
+                            name -> new RemoteDatacenterClient(
+                                    config.node().datacenter(), name, transport(name), () -> addresses(name)))
                     .refreshServers();
         }
         stopDiscovery(address);
     }
 
     private Map<String, MembershipView.State> addresses(String datacenter) {
-        Set<String> addresses =
-                datacenterByAddress.entrySet().stream()
-                        .filter(entry -> entry.getValue().equals(datacenter))
-                        .map(Map.Entry::getKey)
-                        .collect(Collectors.toCollection(HashSet::new));
+        Set<String> addresses = datacenterByAddress.entrySet().stream()
+                .filter(entry -> entry.getValue().equals(datacenter))
+                .map(Map.Entry::getKey)
+                .collect(Collectors.toCollection(HashSet::new));
         RemoteDatacenterClient client = clients.get(datacenter);
         if (client != null && !addresses.isEmpty() && authenticatesServers()) {
             addresses.addAll(client.learnVoters());
         }
-        return addresses.stream()
-                .collect(Collectors.toMap(address -> address, _ -> MembershipView.State.ALIVE));
+        return addresses.stream().collect(Collectors.toMap(address -> address, _ -> MembershipView.State.ALIVE));
     }
 
-    /**
-     * Returns whether remote servers must present a certificate or prove that they have a gossip
-     * key.
-     */
+    /** Returns whether remote servers must present a certificate or prove that they have a gossip key. */
     public boolean authenticatesServers() {
         return (tls != null && tls.isUsedForOutgoing()) || keys.isStrict();
     }
@@ -314,12 +277,10 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
         // The handshake runs on another thread, so this method can run while resolveAll() is still
         // adding the dialer to the map. computeIfPresent() waits for that computeIfAbsent() call to
         // finish, so it still finds and closes the dialer.
-        discoveryDialers.computeIfPresent(
-                address,
-                (key, discovery) -> {
-                    discovery.dialer().close();
-                    return null;
-                });
+        discoveryDialers.computeIfPresent(address, (key, discovery) -> {
+            discovery.dialer().close();
+            return null;
+        });
     }
 
     @Override
@@ -337,23 +298,21 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     /**
-     * Returns the error to report for an unknown datacenter while discovery is incomplete. Returns
-     * null once discovery is complete.
+     * Returns the error to report for an unknown datacenter while discovery is incomplete. Returns null once discovery
+     * is complete.
      *
-     * <p>Discovery is complete when every {@code retry_join_wan} entry has addresses, and each has
-     * reported its datacenter. It also counts as complete if the discovery timeout has passed and
-     * at least one remote datacenter is known.
+     * <p>Discovery is complete when every {@code retry_join_wan} entry has addresses, and each has reported its
+     * datacenter. It also counts as complete if the discovery timeout has passed and at least one remote datacenter is
+     * known.
      */
     @Override
     public @Nullable ApiException discoveryError() {
-        boolean isStarting =
-                isFirstLookupPending()
-                        || Clock.PLATFORM.nanos() - startNanos < DISCOVERY_TIMEOUT_NANOS;
-        long resolvedCount = entries.stream().filter(entry -> !entry.addresses().isEmpty()).count();
-        boolean isComplete =
-                resolvedCount == config.wan().servers().size() + autoJoin.size()
-                        && !datacenterByAddress.isEmpty()
-                        && datacenterByAddress.keySet().containsAll(discoveryDialers.keySet());
+        boolean isStarting = isFirstLookupPending() || Clock.PLATFORM.nanos() - startNanos < DISCOVERY_TIMEOUT_NANOS;
+        long resolvedCount =
+                entries.stream().filter(entry -> !entry.addresses().isEmpty()).count();
+        boolean isComplete = resolvedCount == config.wan().servers().size() + autoJoin.size()
+                && !datacenterByAddress.isEmpty()
+                && datacenterByAddress.keySet().containsAll(discoveryDialers.keySet());
         return isComplete || (!isStarting && !clients.isEmpty())
                 ? null
                 : new ApiException(
@@ -363,29 +322,25 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     /**
-     * Returns why a handshake with a {@code retry_join_wan} server was rejected by either side, or
-     * empty if none was rejected. Only servers that are still being discovered are considered, and
-     * only if their entry has no connected server.
+     * Returns why a handshake with a {@code retry_join_wan} server was rejected by either side, or empty if none was
+     * rejected. Only servers that are still being discovered are considered, and only if their entry has no connected
+     * server.
      */
     private Optional<String> rejectionReason() {
-        return transport.rejectionReason(
-                entries.stream()
-                        .filter(entry -> entry.addresses().stream().noneMatch(this::isConnected))
-                        .flatMap(entry -> entry.addresses().stream())
-                        .filter(discoveryDialers::containsKey)
-                        .collect(Collectors.toSet()));
+        return transport.rejectionReason(entries.stream()
+                .filter(entry -> entry.addresses().stream().noneMatch(this::isConnected))
+                .flatMap(entry -> entry.addresses().stream())
+                .filter(discoveryDialers::containsKey)
+                .collect(Collectors.toSet()));
     }
 
     /** Returns why some entries of {@code retry_join_wan} do not work, or empty if all work. */
     public Optional<String> warning() {
-        String format =
-                "no response from %s; if a server was replaced, update its address before this agent restarts";
+        String format = "no response from %s; if a server was replaced, update its address before this agent restarts";
         SortedSet<String> failed = unresponsive;
         return rejectionReason()
                 .or(() ->
-                        failed.isEmpty()
-                                ? Optional.empty()
-                                : Optional.of(format.formatted(String.join(", ", failed))));
+                        failed.isEmpty() ? Optional.empty() : Optional.of(format.formatted(String.join(", ", failed))));
     }
 
     /** Sets the listener for changes of the unresponsive entries. It must not block. */
@@ -404,11 +359,13 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     /**
-     * Returns the known servers of all remote datacenters. A server is included once it has
-     * responded to a status request.
+     * Returns the known servers of all remote datacenters. A server is included once it has responded to a status
+     * request.
      */
     public List<Member> members() {
-        return clients.values().stream().flatMap(servers -> servers.members().stream()).toList();
+        return clients.values().stream()
+                .flatMap(servers -> servers.members().stream())
+                .toList();
     }
 
     @Override

@@ -7,14 +7,12 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
 /**
- * A server client for the agent's internal requests. It adds one of the agent's tokens to each
- * request that does not already have a token.
+ * A server client for the agent's internal requests. It adds one of the agent's tokens to each request that does not
+ * already have a token.
  *
- * @param secret the supplier of the token's secret ID; supplies an empty string if there is no
- *     token
+ * @param secret the supplier of the token's secret ID; supplies an empty string if there is no token
  */
-public record AgentTokenClient(ServerClient serverClient, Supplier<String> secret)
-        implements ServerClient.Forwarding {
+public record AgentTokenClient(ServerClient serverClient, Supplier<String> secret) implements ServerClient.Forwarding {
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
         return serverClient.call(withToken(request));

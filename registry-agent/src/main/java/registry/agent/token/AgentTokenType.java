@@ -16,8 +16,8 @@ public enum AgentTokenType {
     /** The token for ACL replication from the primary datacenter. */
     REPLICATION("acl_replication_token"),
     /**
-     * The token for registering services and checks from configuration files. It is used when the
-     * definition does not specify its own token.
+     * The token for registering services and checks from configuration files. It is used when the definition does not
+     * specify its own token.
      */
     CONFIG_FILE_SERVICE_REGISTRATION,
     DNS;
@@ -30,8 +30,8 @@ public enum AgentTokenType {
     }
 
     /**
-     * Returns the type with the given name, or an empty result if the name is unknown. The names
-     * used by older Consul versions are also accepted.
+     * Returns the type with the given name, or an empty result if the name is unknown. The names used by older Consul
+     * versions are also accepted.
      */
     public static Optional<AgentTokenType> of(String name) {
         return Arrays.stream(values())

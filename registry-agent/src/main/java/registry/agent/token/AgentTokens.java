@@ -17,9 +17,8 @@ import registry.common.os.DiskIo;
 import registry.common.os.DurableFiles;
 
 /**
- * This agent's ACL tokens. Tokens set through the HTTP API override those in the configuration.
- * They last until the next reload or restart, unless persistence is enabled. This class is
- * thread-safe.
+ * This agent's ACL tokens. Tokens set through the HTTP API override those in the configuration. They last until the
+ * next reload or restart, unless persistence is enabled. This class is thread-safe.
  */
 public final class AgentTokens {
     private static final Logger log = LoggerFactory.getLogger(AgentTokens.class);
@@ -42,8 +41,8 @@ public final class AgentTokens {
      * The token settings.
      *
      * @param secrets the configured secrets; an empty string means no token
-     * @param persist whether tokens that are set through the HTTP API are stored in an owner-only
-     *     file in the data directory
+     * @param persist whether tokens that are set through the HTTP API are stored in an owner-only file in the data
+     *     directory
      */
     public record Config(Map<AgentTokenType, String> secrets, boolean persist) {}
 
@@ -63,9 +62,8 @@ public final class AgentTokens {
     }
 
     /**
-     * Loads or creates the node secret, which is the secret of this node's automatically generated
-     * token. The secret must survive restarts, because the servers accept only the first secret
-     * that they see for a node.
+     * Loads or creates the node secret, which is the secret of this node's automatically generated token. The secret
+     * must survive restarts, because the servers accept only the first secret that they see for a node.
      */
     private static String nodeSecret(Path file) throws IOException {
         String stored = Files.exists(file) ? Files.readString(file).strip() : "";
@@ -82,19 +80,17 @@ public final class AgentTokens {
         var loaded = new EnumMap<AgentTokenType, String>(AgentTokenType.class);
         for (Map.Entry<String, JsonNode> field : stored.properties()) {
             String secret = field.getValue().asText();
-            AgentTokenType.of(field.getKey())
-                    .filter(type -> !secret.isEmpty())
-                    .ifPresent(type -> {
-                        loaded.put(type, secret);
-                        if (!config.secrets().getOrDefault(type, "").isEmpty()) {
-                            log.warn(
-                                    "token set through the HTTP API overrides the token "
-                                            + "in the configuration; to remove the "
-                                            + "override, set an empty "
-                                            + "token through the API: type={}",
-                                    type);
-                        }
-                    });
+            AgentTokenType.of(field.getKey()).filter(type -> !secret.isEmpty()).ifPresent(type -> {
+                loaded.put(type, secret);
+                if (!config.secrets().getOrDefault(type, "").isEmpty()) {
+                    log.warn(
+                            "token set through the HTTP API overrides the token "
+                                    + "in the configuration; to remove the "
+                                    + "override, set an empty "
+                                    + "token through the API: type={}",
+                            type);
+                }
+            });
         }
         overrides = Map.copyOf(loaded);
     }
@@ -105,8 +101,8 @@ public final class AgentTokens {
     }
 
     /**
-     * Persists whether ACLs are enabled, for use at the next startup, when the servers may be
-     * unreachable. A failure is only logged.
+     * Persists whether ACLs are enabled, for use at the next startup, when the servers may be unreachable. A failure is
+     * only logged.
      */
     public void setAclEnabled(boolean enabled) {
         try {
@@ -116,24 +112,21 @@ public final class AgentTokens {
                 DiskIo.run(() -> Files.deleteIfExists(aclMarker));
             }
         } catch (IOException e) {
-            log.warn(
-                    "failed to update the marker file that records whether ACLs are enabled: file={}",
-                    aclMarker,
-                    e);
+            log.warn("failed to update the marker file that records whether ACLs are enabled: file={}", aclMarker, e);
         }
     }
 
     /**
-     * Returns the secret of this node's automatically generated token. Only the secret's digest is
-     * published through gossip.
+     * Returns the secret of this node's automatically generated token. Only the secret's digest is published through
+     * gossip.
      */
     public String nodeSecret() {
         return nodeSecret;
     }
 
     /**
-     * Returns the secret for a token type, or empty if there is none. The agent, DNS and service
-     * registration tokens fall back to the default token.
+     * Returns the secret for a token type, or empty if there is none. The agent, DNS and service registration tokens
+     * fall back to the default token.
      */
     public Optional<String> secret(AgentTokenType type) {
         String secret = overrides.get(type);
@@ -153,8 +146,7 @@ public final class AgentTokens {
      * Sets a token, and persists it if persistence is enabled.
      *
      * @param secret the new secret, or an empty string to revert to the configured token
-     * @throws IOException if the token cannot be persisted, in which case the previous token stays
-     *     in effect
+     * @throws IOException if the token cannot be persisted, in which case the previous token stays in effect
      */
     public synchronized void set(AgentTokenType type, String secret) throws IOException {
         var next = new EnumMap<AgentTokenType, String>(AgentTokenType.class);

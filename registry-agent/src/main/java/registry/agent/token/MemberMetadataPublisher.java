@@ -13,10 +13,7 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import registry.server.acl.StateTokenResolver;
 
-/**
- * The only writer of this node's gossiped metadata. It merges the entries of the agent's
- * components.
- */
+/** The only writer of this node's gossiped metadata. It merges the entries of the agent's components. */
 public final class MemberMetadataPublisher {
     private final Consumer<SortedMap<String, String>> gossip;
 
@@ -42,13 +39,12 @@ public final class MemberMetadataPublisher {
     }
 
     /**
-     * Publishes {@code metadata} in place of that of the previous call, together with this agent's
-     * own entries. Does not block.
+     * Publishes {@code metadata} in place of that of the previous call, together with this agent's own entries. Does
+     * not block.
      */
     public synchronized void publish(SortedMap<String, String> metadata) {
         callerMetadata = metadata;
-        String clusterId =
-                agentMetadata.getOrDefault(CLUSTER_ID, metadata.getOrDefault(CLUSTER_ID, ""));
+        String clusterId = agentMetadata.getOrDefault(CLUSTER_ID, metadata.getOrDefault(CLUSTER_ID, ""));
         if (!publishedClusterId.isEmpty() && !publishedClusterId.equals(clusterId)) {
             // An index from the previous cluster could exceed that of the name's new owner.
             agentMetadata.put(NODE_INDEX, "0");
@@ -60,8 +56,8 @@ public final class MemberMetadataPublisher {
     }
 
     /**
-     * Adds the given key-value pairs to this agent's gossip metadata, replacing the values of
-     * existing keys. Then publishes all of the metadata.
+     * Adds the given key-value pairs to this agent's gossip metadata, replacing the values of existing keys. Then
+     * publishes all of the metadata.
      */
     public synchronized void announce(Map<String, String> metadata) {
         agentMetadata.putAll(metadata);
@@ -69,23 +65,20 @@ public final class MemberMetadataPublisher {
     }
 
     /**
-     * Replaces the entries of this node's gossiped metadata whose keys start with {@code prefix},
-     * and publishes the result. Only four entries of {@code metadata} are used, and those that are
-     * already published take precedence. The empty key, which stands for the node itself, is used
-     * in addition. Their keys and values are truncated to 200 characters, and the prefix is
-     * prepended to each key.
+     * Replaces the entries of this node's gossiped metadata whose keys start with {@code prefix}, and publishes the
+     * result. Only four entries of {@code metadata} are used, and those that are already published take precedence. The
+     * empty key, which stands for the node itself, is used in addition. Their keys and values are truncated to 200
+     * characters, and the prefix is prepended to each key.
      */
     public synchronized void announce(String prefix, Map<String, String> metadata) {
         Map<String, String> entries = new TreeMap<>();
-        metadata.forEach((key, value) ->
-                entries.put(prefix + "%.200s".formatted(key), "%.200s".formatted(value)));
+        metadata.forEach((key, value) -> entries.put(prefix + "%.200s".formatted(key), "%.200s".formatted(value)));
         Set<String> published = agentMetadata.keySet();
-        List<String> selected =
-                entries.keySet().stream()
-                        .filter(key -> !key.equals(prefix))
-                        .sorted(Comparator.comparing(key -> !published.contains(key)))
-                        .limit(4)
-                        .toList();
+        List<String> selected = entries.keySet().stream()
+                .filter(key -> !key.equals(prefix))
+                .sorted(Comparator.comparing(key -> !published.contains(key)))
+                .limit(4)
+                .toList();
         entries.keySet().removeIf(key -> !key.equals(prefix) && !selected.contains(key));
         agentMetadata.keySet().removeIf(key -> key.startsWith(prefix));
         agentMetadata.putAll(entries);

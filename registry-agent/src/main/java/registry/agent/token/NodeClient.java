@@ -17,28 +17,22 @@ import registry.server.acl.StateTokenResolver;
 import registry.server.members.AgentNodeEndpoint;
 
 /**
- * A server client for the requests that the agent sends on behalf of its own node. A request that
- * has no token is sent with the agent token or, as in Consul, with the default token. The node's
- * automatic identity is used if neither is set, or if it has a permission that the default token
- * lacks.
+ * A server client for the requests that the agent sends on behalf of its own node. A request that has no token is sent
+ * with the agent token or, as in Consul, with the default token. The node's automatic identity is used if neither is
+ * set, or if it has a permission that the default token lacks.
  *
- * <p>The permissions are looked up before the request is sent, because a denied read cannot be
- * detected: the servers respond as if the node did not exist.
+ * <p>The permissions are looked up before the request is sent, because a denied read cannot be detected: the servers
+ * respond as if the node did not exist.
  */
 public record NodeClient(ServerClient serverClient, AgentTokens tokens, String node)
         implements ServerClient.Forwarding {
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
-        ServerRequest identified =
-                request.route() == AgentNodeEndpoint.REGISTER
-                        ? request.derive(
-                                        request.route(),
-                                        StateTokenResolver.digest(tokens.nodeSecret()),
-                                        request.params())
-                                .withBody(request.body())
-                        : request;
-        return serverClient.call(
-                request.token().isEmpty() ? identified.withToken(secretFor(request)) : identified);
+        ServerRequest identified = request.route() == AgentNodeEndpoint.REGISTER
+                ? request.derive(request.route(), StateTokenResolver.digest(tokens.nodeSecret()), request.params())
+                        .withBody(request.body())
+                : request;
+        return serverClient.call(request.token().isEmpty() ? identified.withToken(secretFor(request)) : identified);
     }
 
     /** Returns null, because selecting the token may block. */
@@ -54,20 +48,14 @@ public record NodeClient(ServerClient serverClient, AgentTokens tokens, String n
             return identity;
         }
         String secret = configured.get();
-        boolean needsNodeWrite =
-                request.isWrite()
-                        || request.route() == AgentNodeEndpoint.SERVICES
-                        || request.route() == AgentNodeEndpoint.CHECKS;
-        List<Permission> required =
-                needsNodeWrite
-                        ? List.of(Permission.write(Resource.NODE, node))
-                        : List.of(
-                                Permission.read(Resource.NODE, node),
-                                Permission.read(Resource.SERVICE, ""));
+        boolean needsNodeWrite = request.isWrite()
+                || request.route() == AgentNodeEndpoint.SERVICES
+                || request.route() == AgentNodeEndpoint.CHECKS;
+        List<Permission> required = needsNodeWrite
+                ? List.of(Permission.write(Resource.NODE, node))
+                : List.of(Permission.read(Resource.NODE, node), Permission.read(Resource.SERVICE, ""));
         boolean isDefault = configured.equals(tokens.secret(AgentTokenType.DEFAULT));
-        return isDefault && !grants(secret, required) && grants(identity, required)
-                ? identity
-                : secret;
+        return isDefault && !grants(secret, required) && grants(identity, required) ? identity : secret;
     }
 
     private boolean grants(String secret, List<Permission> required) throws InterruptedException {

@@ -21,8 +21,7 @@ import registry.common.limit.MemoryBudget;
  *
  * @param datacenter the datacenter to query, or an empty string for the agent's own
  */
-record AgentSource(RegistryClient agent, WatchPlan plan, String datacenter)
-        implements HealthWatch.Source, Inventory {
+record AgentSource(RegistryClient agent, WatchPlan plan, String datacenter) implements HealthWatch.Source, Inventory {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
 
     @Override
@@ -61,12 +60,9 @@ record AgentSource(RegistryClient agent, WatchPlan plan, String datacenter)
     }
 
     /** Returns an empty array if the resource does not exist or the token may not read it. */
-    private JsonNode getOrEmpty(String path, UrlQuery query)
-            throws IOException, InterruptedException {
+    private JsonNode getOrEmpty(String path, UrlQuery query) throws IOException, InterruptedException {
         var response = agent.get(path + query.encoded(), REQUEST_TIMEOUT);
-        return response.status() / 100 == 4
-                ? Json.mapper().createArrayNode()
-                : plan.result(response);
+        return response.status() / 100 == 4 ? Json.mapper().createArrayNode() : plan.result(response);
     }
 
     private UrlQuery query() {

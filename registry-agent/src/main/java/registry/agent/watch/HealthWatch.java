@@ -20,19 +20,19 @@ import registry.common.client.RegistryClient;
 import registry.common.task.Clock;
 
 /**
- * A watch of the type {@code health}, which calls its handler when a problem in the health summary
- * starts or ends. {@link ProblemTracker} has the rules.
+ * A watch of the type {@code health}, which calls its handler when a problem in the health summary starts or ends.
+ * {@link ProblemTracker} has the rules.
  *
- * <p>Unlike {@link WatchLoop}, it polls, because the summary also depends on gossip and must be
- * available without a leader. It also retries a failed handler, because each call contains only
- * changes, so a later call would not make up for a lost one.
+ * <p>Unlike {@link WatchLoop}, it polls, because the summary also depends on gossip and must be available without a
+ * leader. It also retries a failed handler, because each call contains only changes, so a later call would not make up
+ * for a lost one.
  */
 public final class HealthWatch {
     public static final String TYPE = "health";
 
     /**
-     * The limit that keeps a hung script from blocking all later notifications. For the same
-     * reason, the next script starts even if the hung one cannot be killed.
+     * The limit that keeps a hung script from blocking all later notifications. For the same reason, the next script
+     * starts even if the hung one cannot be killed.
      */
     public static final Duration SCRIPT_TIMEOUT = Duration.ofMinutes(1);
 
@@ -63,8 +63,8 @@ public final class HealthWatch {
      * Creates a watch.
      *
      * @param localDatacenter the agent's datacenter, or an empty string if it is unknown
-     * @param errorListener called with the error and the delay until the retry, after each handler
-     *     failure and after the first of a series of failed queries
+     * @param errorListener called with the error and the delay until the retry, after each handler failure and after
+     *     the first of a series of failed queries
      */
     public HealthWatch(
             WatchDefinition definition,
@@ -93,17 +93,14 @@ public final class HealthWatch {
         this.clock = clock;
     }
 
-    private static Target target(
-            WatchDefinition definition, RegistryClient agent, String localDatacenter) {
+    private static Target target(WatchDefinition definition, RegistryClient agent, String localDatacenter) {
         WatchPlan plan = WatchPlan.of(definition);
         String datacenter = definition.parameters().path("datacenter").asText("");
         var source = new AgentSource(agent, plan, datacenter);
         return new Target(datacenter.isEmpty() ? localDatacenter : datacenter, source, source);
     }
 
-    /**
-     * Polls once and calls the handler with the current outages and risks, however recent they are.
-     */
+    /** Polls once and calls the handler with the current outages and risks, however recent they are. */
     public void runOnce() throws IOException, InterruptedException {
         var tracker = new ProblemTracker(Duration.ZERO, Duration.ZERO, null, 0);
         HealthSummary summary = target.source().summary();
@@ -112,8 +109,8 @@ public final class HealthWatch {
     }
 
     /**
-     * Runs the watch on the calling thread until the handler returns false or the thread is
-     * interrupted. A new watch always sends a first message, to show that the handler works.
+     * Runs the watch on the calling thread until the handler returns false or the thread is interrupted. A new watch
+     * always sends a first message, to show that the handler works.
      *
      * @param saved the state that an earlier run stored, or null if the watch is new
      * @param save the callback that persists the state when it changes
@@ -138,8 +135,7 @@ public final class HealthWatch {
             } catch (IOException e) {
                 checkInterrupted();
                 nextDelivery = clock.nanos() + RETRY_DELAY.toNanos();
-                errorListener.accept(
-                        new IOException("handler failed: " + e.getMessage(), e), RETRY_DELAY);
+                errorListener.accept(new IOException("handler failed: " + e.getMessage(), e), RETRY_DELAY);
             } catch (RuntimeException e) {
                 errorListener.accept(new IOException("unexpected error: " + e, e), POLL_INTERVAL);
             }
@@ -149,8 +145,7 @@ public final class HealthWatch {
                 try {
                     save.accept(state);
                 } catch (RuntimeException e) {
-                    errorListener.accept(
-                            new IOException("failed to store state: " + e), POLL_INTERVAL);
+                    errorListener.accept(new IOException("failed to store state: " + e), POLL_INTERVAL);
                 }
             }
             clock.sleep(POLL_INTERVAL);
@@ -159,9 +154,7 @@ public final class HealthWatch {
         }
     }
 
-    /**
-     * Restores the tracker. If its state is unreadable, the current problems are reported again.
-     */
+    /** Restores the tracker. If its state is unreadable, the current problems are reported again. */
     private ProblemTracker restore(@Nullable String saved, long now) {
         try {
             return new ProblemTracker(OUTAGE_DELAY, riskDelay, saved, now);
@@ -171,8 +164,7 @@ public final class HealthWatch {
         }
     }
 
-    private boolean deliver(HealthSummary summary, List<Change> changes)
-            throws IOException, InterruptedException {
+    private boolean deliver(HealthSummary summary, List<Change> changes) throws IOException, InterruptedException {
         var notification = HealthNotification.of(target.datacenter(), summary.message(), changes);
         return handler.handle(0, Json.mapper().valueToTree(notification));
     }
@@ -190,9 +182,7 @@ public final class HealthWatch {
             }
             hasPollFailed = true;
             String title = "The health of the cluster cannot be read";
-            Problem problem =
-                    Problem.of(
-                            Kind.NO_LEADER, State.DOWN, "", title, String.valueOf(e.getMessage()));
+            Problem problem = Problem.of(Kind.NO_LEADER, State.DOWN, "", title, String.valueOf(e.getMessage()));
             return HealthSummary.withoutLeader(problem);
         }
     }

@@ -15,8 +15,8 @@ import registry.common.net.GoUrl;
 import registry.common.tls.ClientTls;
 
 /**
- * A watch handler that sends each result to the endpoint in {@code http_handler_config}, with the
- * index in the {@code X-Consul-Index} header.
+ * A watch handler that sends each result to the endpoint in {@code http_handler_config}, with the index in the
+ * {@code X-Consul-Index} header.
  */
 record HttpWatchHandler(JsonNode config) implements WatchHandler {
     @Override
@@ -29,7 +29,8 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
         header.put("X-Consul-Index", List.of(Long.toUnsignedString(index)));
         for (Map.Entry<String, JsonNode> field : config.path("header").properties()) {
             header.put(
-                    field.getKey(), field.getValue().valueStream().map(JsonNode::asText).toList());
+                    field.getKey(),
+                    field.getValue().valueStream().map(JsonNode::asText).toList());
         }
         String method = config.path("method").asText("POST");
         String body = new String(Json.write(result), StandardCharsets.UTF_8);
@@ -37,13 +38,12 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
         var tls = new OutboundTls.Options(skipVerify ? ClientTls.INSECURE : ClientTls.DEFAULT, "");
         Duration timeout = GoDuration.parse(config.path("timeout").asText("10s"));
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
-        int status =
-                new OutboundRequest(url, method, header, body, tls, deadlineNanos, 0).run().code();
+        int status = new OutboundRequest(url, method, header, body, tls, deadlineNanos, 0)
+                .run()
+                .code();
         if (status < 200 || status > 299) {
             // Report only the scheme and host, because the rest of the URL may contain secrets.
-            throw new IOException(
-                    "%s://%s responded with HTTP status %d"
-                            .formatted(url.scheme(), url.host(), status));
+            throw new IOException("%s://%s responded with HTTP status %d".formatted(url.scheme(), url.host(), status));
         }
         return true;
     }

@@ -17,13 +17,12 @@ import registry.common.os.ProcessTrees;
 import registry.common.os.Subprocesses;
 
 /**
- * A watch handler that runs a command for each result. The command receives compact JSON and a
- * newline on stdin, and the index in {@code CONSUL_INDEX}. A nonzero exit status is a failure.
+ * A watch handler that runs a command for each result. The command receives compact JSON and a newline on stdin, and
+ * the index in {@code CONSUL_INDEX}. A nonzero exit status is a failure.
  *
- * @param output the consumer of the last 4 KiB of the command's output after it exits, or null to
- *     inherit this process's stdout and stderr
- * @param timeout the time after which the command is killed and counts as failed, or null for no
- *     limit
+ * @param output the consumer of the last 4 KiB of the command's output after it exits, or null to inherit this
+ *     process's stdout and stderr
+ * @param timeout the time after which the command is killed and counts as failed, or null for no limit
  * @param onStart receives each process before its input is written
  */
 public record ScriptWatchHandler(
@@ -36,13 +35,11 @@ public record ScriptWatchHandler(
     private static final Duration OUTPUT_DRAIN_TIMEOUT = Duration.ofSeconds(1);
 
     /**
-     * The command that keeps a handler's output pipe open until its last child has closed it. The
-     * JDK closes the pipe of a process that exits, so the children would otherwise get SIGPIPE,
-     * even while they clean up.
+     * The command that keeps a handler's output pipe open until its last child has closed it. The JDK closes the pipe
+     * of a process that exits, so the children would otherwise get SIGPIPE, even while they clean up.
      *
-     * <p>The relay ignores the signals that Ctrl-C and systemd send to all of the agent's
-     * processes. It searches both {@code /bin}, which {@code PATH} may omit, and {@code PATH},
-     * because NixOS has no {@code /bin/cat}.
+     * <p>The relay ignores the signals that Ctrl-C and systemd send to all of the agent's processes. It searches both
+     * {@code /bin}, which {@code PATH} may omit, and {@code PATH}, because NixOS has no {@code /bin/cat}.
      */
     private static final List<String> OUTPUT_RELAY =
             inShell("trap '' INT TERM && PATH=\"/bin${PATH:+:$PATH}\" && exec cat");
@@ -68,10 +65,7 @@ public record ScriptWatchHandler(
             onStart.accept(process.toHandle());
             byte[] input = Json.write(result);
             // A write to a full pipe ignores both the timeout and interrupts.
-            Thread.ofPlatform()
-                    .name("command-input")
-                    .daemon()
-                    .start(() -> writeInput(process, input));
+            Thread.ofPlatform().name("command-input").daemon().start(() -> writeInput(process, input));
             if (timeout != null && !process.waitFor(timeout)) {
                 throw new IOException("timed out after " + GoDuration.format(timeout));
             }
@@ -98,18 +92,17 @@ public record ScriptWatchHandler(
         ProcessBuilder builder = HostEnvironment.restore(new ProcessBuilder(command));
         builder.environment().put("CONSUL_INDEX", Long.toUnsignedString(index));
         if (output == null) {
-            return List.of(
-                    builder.redirectOutput(Redirect.INHERIT)
-                            .redirectError(Redirect.INHERIT)
-                            .start());
+            return List.of(builder.redirectOutput(Redirect.INHERIT)
+                    .redirectError(Redirect.INHERIT)
+                    .start());
         }
         return ProcessBuilder.startPipeline(
                 List.of(builder.redirectErrorStream(true), new ProcessBuilder(OUTPUT_RELAY)));
     }
 
     /**
-     * Checks the executable. If a whole command line was given in its place, the error omits the
-     * arguments, which may be secret.
+     * Checks the executable. If a whole command line was given in its place, the error omits the arguments, which may
+     * be secret.
      */
     private static void requireExecutable(String executable) throws IOException {
         try {
@@ -118,9 +111,8 @@ public record ScriptWatchHandler(
             String[] words = executable.strip().split("\\s", 2);
             throw words.length == 1
                     ? e
-                    : new IOException(
-                            "cannot run \"%s …\": no such executable; list each argument separately"
-                                    .formatted(words[0]));
+                    : new IOException("cannot run \"%s …\": no such executable; list each argument separately"
+                            .formatted(words[0]));
         }
     }
 

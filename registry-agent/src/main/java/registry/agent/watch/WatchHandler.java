@@ -3,10 +3,7 @@ package registry.agent.watch;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 
-/**
- * The action that a watch performs for each result. Calls are made one at a time on the watch's
- * thread.
- */
+/** The action that a watch performs for each result. Calls are made one at a time on the watch's thread. */
 public interface WatchHandler {
     /**
      * Handles a result. Changes that occur during the call are coalesced into the next call.

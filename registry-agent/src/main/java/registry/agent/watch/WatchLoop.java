@@ -11,16 +11,16 @@ import registry.common.task.Clock;
 import registry.common.task.QueryCursor;
 
 /**
- * A loop that repeats a blocking query and passes each changed result to a handler. Failed queries
- * are retried with quadratic backoff. The behavior follows Consul 1.9.8.
+ * A loop that repeats a blocking query and passes each changed result to a handler. Failed queries are retried with
+ * quadratic backoff. The behavior follows Consul 1.9.8.
  */
 public final class WatchLoop {
     private static final Duration BASE_RETRY_DELAY = Duration.ofSeconds(5);
     private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(3);
 
     /**
-     * The wait time of each blocking query. It is sent explicitly, because the agent's {@code
-     * default_query_time} may exceed {@link #REQUEST_TIMEOUT}.
+     * The wait time of each blocking query. It is sent explicitly, because the agent's {@code default_query_time} may
+     * exceed {@link #REQUEST_TIMEOUT}.
      */
     private static final Duration WAIT_TIME = Duration.ofMinutes(5);
 
@@ -38,11 +38,10 @@ public final class WatchLoop {
      * Creates a watch that keeps its state only in memory.
      *
      * @param definition a valid watch definition
-     * @param pastEvents for an event watch, whether the handler receives the whole event list,
-     *     including events that were fired before the watch started. If false, the handler receives
-     *     an empty list for the first result, and then only new events.
-     * @param errorListener called after each failed query with the error and the delay until the
-     *     retry
+     * @param pastEvents for an event watch, whether the handler receives the whole event list, including events that
+     *     were fired before the watch started. If false, the handler receives an empty list for the first result, and
+     *     then only new events.
+     * @param errorListener called after each failed query with the error and the delay until the retry
      */
     public WatchLoop(
             WatchDefinition definition,
@@ -50,10 +49,9 @@ public final class WatchLoop {
             RegistryClient agent,
             WatchHandler handler,
             BiConsumer<IOException, Duration> errorListener) {
-        WatchState state =
-                pastEvents || !definition.type().equals("event")
-                        ? new WatchState.LastResult()
-                        : new WatchState.EmptyThenNewEvents();
+        WatchState state = pastEvents || !definition.type().equals("event")
+                ? new WatchState.LastResult()
+                : new WatchState.EmptyThenNewEvents();
         this(definition, agent, handler, state, errorListener, Clock.SYSTEM);
     }
 
@@ -73,8 +71,7 @@ public final class WatchLoop {
     }
 
     /**
-     * Runs the watch on the calling thread until the handler returns false or the thread is
-     * interrupted.
+     * Runs the watch on the calling thread until the handler returns false or the thread is interrupted.
      *
      * @throws IOException if the handler fails
      */
@@ -106,8 +103,7 @@ public final class WatchLoop {
     }
 
     private static long indexOf(Response response) throws IOException {
-        return response.index()
-                .orElseThrow(() -> new IOException("the response has no X-Consul-Index header"));
+        return response.index().orElseThrow(() -> new IOException("the response has no X-Consul-Index header"));
     }
 
     static Duration retryDelay(int failures) {

@@ -17,8 +17,8 @@ import registry.common.client.UrlQuery;
 import registry.common.limit.DecodingMemory;
 
 /**
- * The HTTP request that a watch sends, and the function that converts the response to the handler's
- * input. The behavior follows Consul 1.9.8.
+ * The HTTP request that a watch sends, and the function that converts the response to the handler's input. The behavior
+ * follows Consul 1.9.8.
  *
  * @param target the request path and query string, without the index and the wait time
  * @param transform the function that converts the response body to the handler's input
@@ -26,56 +26,48 @@ import registry.common.limit.DecodingMemory;
 record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) {
     static WatchPlan of(WatchDefinition definition) {
         ObjectNode parameters = definition.parameters();
-        var query =
-                new UrlQuery()
-                        .addIfNotEmpty("filter", text(parameters, "filter"))
-                        .addIf(parameters.path("stale").asBoolean(false), "stale", "")
-                        .addIfNotEmpty("dc", text(parameters, "datacenter"));
-        String path =
-                switch (definition.type()) {
-                    case "key" -> kvPath(text(parameters, "key"));
-                    case "keyprefix" -> {
-                        query.add("recurse", "");
-                        yield kvPath(text(parameters, "prefix"));
-                    }
-                    case "services" -> "/v1/catalog/services";
-                    case "nodes" -> "/v1/catalog/nodes";
-                    case "service" -> {
-                        tags(parameters.path("tag")).forEach(tag -> query.add("tag", tag));
-                        query.addIf(
-                                parameters.path("passingonly").asBoolean(false), "passing", "1");
-                        yield UrlQuery.path("/v1/health/service/", text(parameters, "service"));
-                    }
-                    case "checks" ->
-                            parameters.has("service")
-                                    ? UrlQuery.path(
-                                            "/v1/health/checks/", text(parameters, "service"))
-                                    : UrlQuery.path(
-                                            "/v1/health/state/",
-                                            parameters.path("state").asText("any"));
-                    case "event" -> {
-                        query.addIfNotEmpty("name", text(parameters, "name"));
-                        yield "/v1/event/list";
-                    }
-                    case HealthWatch.TYPE -> "/v1/health/summary";
-                    default ->
-                            throw new IllegalArgumentException(
-                                    "unsupported watch type: " + definition.type());
-                };
-        UnaryOperator<JsonNode> transform =
-                switch (definition.type()) {
-                    case "key" -> body -> WatchJsonDefaults.pair(body.path(0));
-                    case "keyprefix" -> WatchJsonDefaults::pairs;
-                    case "service" -> WatchJsonDefaults::entries;
-                    case "checks" -> WatchJsonDefaults::checks;
-                    default -> body -> body;
-                };
+        var query = new UrlQuery()
+                .addIfNotEmpty("filter", text(parameters, "filter"))
+                .addIf(parameters.path("stale").asBoolean(false), "stale", "")
+                .addIfNotEmpty("dc", text(parameters, "datacenter"));
+        String path = switch (definition.type()) {
+            case "key" -> kvPath(text(parameters, "key"));
+            case "keyprefix" -> {
+                query.add("recurse", "");
+                yield kvPath(text(parameters, "prefix"));
+            }
+            case "services" -> "/v1/catalog/services";
+            case "nodes" -> "/v1/catalog/nodes";
+            case "service" -> {
+                tags(parameters.path("tag")).forEach(tag -> query.add("tag", tag));
+                query.addIf(parameters.path("passingonly").asBoolean(false), "passing", "1");
+                yield UrlQuery.path("/v1/health/service/", text(parameters, "service"));
+            }
+            case "checks" ->
+                parameters.has("service")
+                        ? UrlQuery.path("/v1/health/checks/", text(parameters, "service"))
+                        : UrlQuery.path(
+                                "/v1/health/state/", parameters.path("state").asText("any"));
+            case "event" -> {
+                query.addIfNotEmpty("name", text(parameters, "name"));
+                yield "/v1/event/list";
+            }
+            case HealthWatch.TYPE -> "/v1/health/summary";
+            default -> throw new IllegalArgumentException("unsupported watch type: " + definition.type());
+        };
+        UnaryOperator<JsonNode> transform = switch (definition.type()) {
+            case "key" -> body -> WatchJsonDefaults.pair(body.path(0));
+            case "keyprefix" -> WatchJsonDefaults::pairs;
+            case "service" -> WatchJsonDefaults::entries;
+            case "checks" -> WatchJsonDefaults::checks;
+            default -> body -> body;
+        };
         return new WatchPlan(definition.type(), path + query.encoded(), transform);
     }
 
     /**
-     * Returns the path and query string of a blocking query that waits up to {@code wait} for a
-     * change after {@code index}. If {@code index} is 0, the query does not block.
+     * Returns the path and query string of a blocking query that waits up to {@code wait} for a change after
+     * {@code index}. If {@code index} is 0, the query does not block.
      */
     String targetSince(long index, Duration wait) {
         if (index == 0) {
@@ -97,9 +89,7 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) 
             return NullNode.getInstance();
         }
         if (response.status() != 200) {
-            throw new IOException(
-                    "Unexpected response code: %d (%s)"
-                            .formatted(response.status(), response.text()));
+            throw new IOException("Unexpected response code: %d (%s)".formatted(response.status(), response.text()));
         }
         try {
             return transform.apply(DecodingMemory.tree(response.body()));

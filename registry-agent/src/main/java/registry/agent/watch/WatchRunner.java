@@ -32,17 +32,16 @@ import registry.common.task.Clock;
 import registry.common.tls.ClientTls;
 
 /**
- * The runner for the watches in the agent configuration. Each watch runs on a virtual thread and
- * queries the agent's own HTTP API.
+ * The runner for the watches in the agent configuration. Each watch runs on a virtual thread and queries the agent's
+ * own HTTP API.
  *
- * <p>A watch calls its handler with the current result whenever it starts, as in Consul, because
- * the handler's effect may not have survived a reboot. A handler failure is logged, and the handler
- * is called again on the next change. {@linkplain WatchState.SeenEvents Event watches} and {@link
- * HealthWatch} have their own rules.
+ * <p>A watch calls its handler with the current result whenever it starts, as in Consul, because the handler's effect
+ * may not have survived a reboot. A handler failure is logged, and the handler is called again on the next change.
+ * {@linkplain WatchState.SeenEvents Event watches} and {@link HealthWatch} have their own rules.
  *
- * <p>A script may be in the middle of a deployment, or may itself reload the agent. It therefore
- * outlives its watch, and only {@link #close} terminates it. The handlers of health watches and
- * HTTP handlers are canceled with their watch. This class is thread-safe.
+ * <p>A script may be in the middle of a deployment, or may itself reload the agent. It therefore outlives its watch,
+ * and only {@link #close} terminates it. The handlers of health watches and HTTP handlers are canceled with their
+ * watch. This class is thread-safe.
  */
 public final class WatchRunner implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WatchRunner.class);
@@ -72,16 +71,10 @@ public final class WatchRunner implements AutoCloseable {
     /**
      * Creates a runner without watches.
      *
-     * @param warning receives a message while the last call of a health watch's handler has failed,
-     *     and otherwise an empty string. The message contains nothing from the handler's
-     *     configuration or output.
+     * @param warning receives a message while the last call of a health watch's handler has failed, and otherwise an
+     *     empty string. The message contains nothing from the handler's configuration or output.
      */
-    public WatchRunner(
-            URI agent,
-            ClientTls tls,
-            String datacenter,
-            WatchStore store,
-            Consumer<String> warning) {
+    public WatchRunner(URI agent, ClientTls tls, String datacenter, WatchStore store, Consumer<String> warning) {
         this.warning = warning;
         this.agent = agent;
         this.tls = tls;
@@ -90,8 +83,8 @@ public final class WatchRunner implements AutoCloseable {
     }
 
     /**
-     * Stops the watches that were removed or changed and starts the new ones. Unchanged watches
-     * keep running. Does nothing after {@link #close}.
+     * Stops the watches that were removed or changed and starts the new ones. Unchanged watches keep running. Does
+     * nothing after {@link #close}.
      */
     public synchronized void reload(List<WatchDefinition> definitions) {
         if (isClosed) {
@@ -104,13 +97,12 @@ public final class WatchRunner implements AutoCloseable {
         }
         old.forEach(watch -> watch.thread().interrupt());
         running = List.copyOf(next);
-        store.keepWatches(
-                definitions.stream().map(WatchRunner::key).collect(Collectors.toUnmodifiableSet()));
+        store.keepWatches(definitions.stream().map(WatchRunner::key).collect(Collectors.toUnmodifiableSet()));
     }
 
     /**
-     * Returns the key of a watch in the {@link WatchStore}. The key is a hash of the definition, so
-     * it does not reveal the watch's ACL token.
+     * Returns the key of a watch in the {@link WatchStore}. The key is a hash of the definition, so it does not reveal
+     * the watch's ACL token.
      */
     private static String key(WatchDefinition definition) {
         return UUID.nameUUIDFromBytes(Json.write(definition)).toString();
@@ -125,10 +117,9 @@ public final class WatchRunner implements AutoCloseable {
         }
         String key = key(definition);
         String saved = store.seen(key);
-        Thread thread =
-                Thread.ofVirtual()
-                        .name("watch-" + definition.type())
-                        .start(() -> run(definition, saved, state -> store.saveSeen(key, state)));
+        Thread thread = Thread.ofVirtual()
+                .name("watch-" + definition.type())
+                .start(() -> run(definition, saved, state -> store.saveSeen(key, state)));
         return new RunningWatch(definition, thread);
     }
 
@@ -136,27 +127,20 @@ public final class WatchRunner implements AutoCloseable {
         JsonNode parameters = definition.parameters();
         String token = parameters.path("token").asText("");
         Map<String, String> headers = token.isEmpty() ? Map.of() : Map.of("X-Consul-Token", token);
-        BiConsumer<IOException, Duration> errorListener =
-                (e, retry) -> {
-                    if (definition.type().equals(HealthWatch.TYPE)
-                            && e.getCause() instanceof RuntimeException) {
-                        setFailing(true);
-                    }
-                    log.error(
-                            "Watch errored: type={} error=\"{}\" retry={}s",
-                            definition.type(),
-                            e.getMessage(),
-                            retry.toSeconds());
-                };
+        BiConsumer<IOException, Duration> errorListener = (e, retry) -> {
+            if (definition.type().equals(HealthWatch.TYPE) && e.getCause() instanceof RuntimeException) {
+                setFailing(true);
+            }
+            log.error(
+                    "Watch errored: type={} error=\"{}\" retry={}s",
+                    definition.type(),
+                    e.getMessage(),
+                    retry.toSeconds());
+        };
         try (var client = RegistryClient.shortLived(agent, headers, tls)) {
             WatchHandler handler = handler(definition);
             if (definition.type().equals(HealthWatch.TYPE)) {
-                new HealthWatch(
-                                definition,
-                                client,
-                                datacenter,
-                                reportingFailures(handler),
-                                errorListener)
+                new HealthWatch(definition, client, datacenter, reportingFailures(handler), errorListener)
                         .run(saved, save);
                 return;
             }
@@ -169,10 +153,7 @@ public final class WatchRunner implements AutoCloseable {
                             Clock.SYSTEM)
                     .run();
         } catch (IOException e) {
-            log.error(
-                    "watch terminated with an error: type={} error=\"{}\"",
-                    definition.type(),
-                    e.getMessage());
+            log.error("watch terminated with an error: type={} error=\"{}\"", definition.type(), e.getMessage());
         } catch (InterruptedException e) {
             log.debug("watch stopped: type={}", definition.type());
             setFailing(false);
@@ -207,8 +188,7 @@ public final class WatchRunner implements AutoCloseable {
         }
     }
 
-    private static boolean handle(
-            WatchDefinition definition, WatchHandler handler, long index, JsonNode result)
+    private static boolean handle(WatchDefinition definition, WatchHandler handler, long index, JsonNode result)
             throws InterruptedException {
         try {
             handler.handle(index, result);
@@ -217,10 +197,7 @@ public final class WatchRunner implements AutoCloseable {
                 // Stopping the watch closed the handler's connection.
                 throw new InterruptedException();
             }
-            log.error(
-                    "Failed to run watch handler: type={} error=\"{}\"",
-                    definition.type(),
-                    e.getMessage());
+            log.error("Failed to run watch handler: type={} error=\"{}\"", definition.type(), e.getMessage());
         }
         return true;
     }
@@ -230,33 +207,24 @@ public final class WatchRunner implements AutoCloseable {
         if (parameters.path("handler_type").asText("").equals("http")) {
             return new HttpWatchHandler(parameters.path("http_handler_config"));
         }
-        List<String> command =
-                parameters.has("handler")
-                        ? ScriptWatchHandler.inShell(parameters.path("handler").asText())
-                        : parameters.path("args").valueStream().map(JsonNode::asText).toList();
+        List<String> command = parameters.has("handler")
+                ? ScriptWatchHandler.inShell(parameters.path("handler").asText())
+                : parameters.path("args").valueStream().map(JsonNode::asText).toList();
         Consumer<String> logOutput =
-                output ->
-                        log.debug(
-                                "watch handler output: type={} output=\"{}\"",
-                                definition.type(),
-                                output.strip());
+                output -> log.debug("watch handler output: type={} output=\"{}\"", definition.type(), output.strip());
         if (definition.type().equals(HealthWatch.TYPE)) {
             return new ScriptWatchHandler(command, logOutput, HealthWatch.SCRIPT_TIMEOUT, _ -> {});
         }
         return (index, result) -> {
             CompletableFuture<ProcessHandle> process = registerScript();
-            var script =
-                    new ScriptWatchHandler(
-                            command, logOutput, /* timeout= */ null, process::complete);
+            var script = new ScriptWatchHandler(command, logOutput, /* timeout= */ null, process::complete);
             // An interrupt would kill the script, so the call gets its own thread.
             var call = new FutureTask<>(() -> handle(definition, script, index, result));
-            Thread.ofVirtual()
-                    .name("watch-handler")
-                    .start(() -> {
-                        call.run();
-                        process.cancel(false);
-                        scripts.remove(process);
-                    });
+            Thread.ofVirtual().name("watch-handler").start(() -> {
+                call.run();
+                process.cancel(false);
+                scripts.remove(process);
+            });
             try {
                 return call.get();
             } catch (ExecutionException e) {
@@ -266,8 +234,7 @@ public final class WatchRunner implements AutoCloseable {
     }
 
     /** Registers a script before it starts, so that {@link #close} cannot miss it. */
-    private synchronized CompletableFuture<ProcessHandle> registerScript()
-            throws InterruptedException {
+    private synchronized CompletableFuture<ProcessHandle> registerScript() throws InterruptedException {
         if (isClosed) {
             throw new InterruptedException();
         }
@@ -280,27 +247,24 @@ public final class WatchRunner implements AutoCloseable {
         var alive = new ArrayList<ProcessHandle>();
         for (CompletableFuture<ProcessHandle> script : scripts) {
             try {
-                alive.add(script.orTimeout(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS).join());
+                alive.add(script.orTimeout(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                        .join());
             } catch (CancellationException | CompletionException e) {
                 // The script failed to start, or its disk hangs.
             }
         }
         alive.removeIf(script -> !script.isAlive());
         for (ProcessHandle script : alive) {
-            log.warn(
-                    "terminating watch handler because the agent is stopping: pid={}",
-                    script.pid());
+            log.warn("terminating watch handler because the agent is stopping: pid={}", script.pid());
         }
         if (!ProcessTrees.terminate(alive, STOP_TIMEOUT)) {
-            log.warn(
-                    "killed watch handlers that did not exit after SIGTERM: timeout={}s",
-                    STOP_TIMEOUT.toSeconds());
+            log.warn("killed watch handlers that did not exit after SIGTERM: timeout={}s", STOP_TIMEOUT.toSeconds());
         }
     }
 
     /**
-     * Stops all watches, and {@linkplain ProcessTrees#terminate terminates} the running scripts
-     * with a grace period of two seconds. Then waits up to two seconds for each watch to exit.
+     * Stops all watches, and {@linkplain ProcessTrees#terminate terminates} the running scripts with a grace period of
+     * two seconds. Then waits up to two seconds for each watch to exit.
      */
     @Override
     public void close() {

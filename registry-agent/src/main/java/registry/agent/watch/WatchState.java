@@ -11,13 +11,14 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 
 /**
- * The results that a watch has seen, which decide whether it calls its handler. {@code
- * X-Consul-Index} cannot decide that: it can rise or fall while the result is unchanged, and it
- * stays equal if the result changes because of the token's permissions.
+ * The results that a watch has seen, which decide whether it calls its handler. {@code X-Consul-Index} cannot decide
+ * that: it can rise or fall while the result is unchanged, and it stays equal if the result changes because of the
+ * token's permissions.
  */
 sealed interface WatchState {
     /** Records a result as seen, and returns the handler's input, or null if nothing is new. */
-    @Nullable JsonNode takeChanges(JsonNode result);
+    @Nullable
+    JsonNode takeChanges(JsonNode result);
 
     /**
      * Returns the state for a watch of the given type. Only an event watch stores its state.
@@ -30,9 +31,9 @@ sealed interface WatchState {
     }
 
     /**
-     * Passes on the first result, and each result that differs from the previous one. The
-     * comparison includes {@code ModifyIndex}, which reveals a change that was undone between two
-     * queries. A handler that queries the API itself may have seen that change.
+     * Passes on the first result, and each result that differs from the previous one. The comparison includes
+     * {@code ModifyIndex}, which reveals a change that was undone between two queries. A handler that queries the API
+     * itself may have seen that change.
      */
     final class LastResult implements WatchState {
         private @Nullable UUID digest;
@@ -46,8 +47,8 @@ sealed interface WatchState {
     }
 
     /**
-     * Passes on an empty list for the first result, and then each new event. Consul's first call
-     * replays past events, so handlers such as consul-alerts discard that call.
+     * Passes on an empty list for the first result, and then each new event. Consul's first call replays past events,
+     * so handlers such as consul-alerts discard that call.
      */
     final class EmptyThenNewEvents implements WatchState {
         private final SeenEvents seen = new SeenEvents(null, _ -> {});
@@ -61,8 +62,8 @@ sealed interface WatchState {
     }
 
     /**
-     * Passes on each event at most once, even if other members gossip it again after a restart. A
-     * new watch skips the events of its first result, which were fired before it started.
+     * Passes on each event at most once, even if other members gossip it again after a restart. A new watch skips the
+     * events of its first result, which were fired before it started.
      */
     final class SeenEvents implements WatchState {
         /** Exceeds the size of the agent's event buffer, so that no buffered event is forgotten. */

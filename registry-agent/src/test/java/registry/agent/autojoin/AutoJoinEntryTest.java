@@ -17,13 +17,11 @@ import registry.common.task.Clock;
 
 /** Tests the syntax of entries, and the commands of {@code exec=}. No provider is looked up. */
 class AutoJoinEntryTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     tag_value = b  tag_key=a provider=aws                         | provider=aws tag_key=a tag_value=b
                     "provider"="aws" tag_key="a =\\"\\x41\\\\" ecs_cluster=""     | provider=aws tag_key=a ="A\\
                     provider=aws tag_key=a access_key_id=1 secret_access_key="2=" | provider=aws tag_key=a
@@ -36,10 +34,7 @@ class AutoJoinEntryTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     provider=k8s token=pw4711                        | found provider "k8s", expected aws or gce
                     tag_key=a                                        | found provider ""
                     provider=aws                                     | requires tag_key
@@ -74,16 +69,12 @@ class AutoJoinEntryTest {
 
     @Test
     void splitsOutputAtWhitespaceAndIgnoresStderr() throws Exception {
-        var entry =
-                script("cat; echo notice >&2; printf ' 10.0.0.2\\t\"::1\"\\n10.0.0.1:9 10.0.0.2'");
+        var entry = script("cat; echo notice >&2; printf ' 10.0.0.2\\t\"::1\"\\n10.0.0.1:9 10.0.0.2'");
         assertThat(entry.lookUp(Map.of())).containsExactly("10.0.0.1:9", "10.0.0.2", "::1");
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     true                                        | found no addresses
                     echo 10.0.0.1 $1                            | result 2 of 2 is not an IP address
                     echo localhost                              | result 1 of 1 is not an IP address
@@ -108,11 +99,11 @@ class AutoJoinEntryTest {
         Path pid = Files.createFile(directory.resolve("pid"));
         var entry = script("sleep 600 & echo $! >" + pid + "; wait");
         ProcessHandle child;
-        try (var poller =
-                new AutoJoinPoller(entry, Duration.ZERO, () -> false, () -> {}, Clock.SYSTEM)) {
+        try (var poller = new AutoJoinPoller(entry, Duration.ZERO, () -> false, () -> {}, Clock.SYSTEM)) {
             poller.start();
             await().until(() -> Files.size(pid) > 0);
-            child = ProcessHandle.of(Long.parseLong(Files.readString(pid).strip())).orElseThrow();
+            child = ProcessHandle.of(Long.parseLong(Files.readString(pid).strip()))
+                    .orElseThrow();
         }
         // A zombie counts as alive, but has no command.
         await().until(() -> child.info().command().isEmpty());

@@ -18,27 +18,22 @@ class AutoJoinPollerTest {
     private int notifications;
 
     private AutoJoinPoller start(int intervalSeconds) {
-        AddressSource source =
-                _ -> {
-                    lookupSeconds.add(Duration.ofNanos(clock.nanos()).toSeconds());
-                    return result;
-                };
-        var poller =
-                new AutoJoinPoller(
-                        new AutoJoinEntry("test", source),
-                        Duration.ofSeconds(intervalSeconds),
-                        () -> hasLeader,
-                        () -> notifications++,
-                        clock);
+        AddressSource source = _ -> {
+            lookupSeconds.add(Duration.ofNanos(clock.nanos()).toSeconds());
+            return result;
+        };
+        var poller = new AutoJoinPoller(
+                new AutoJoinEntry("test", source),
+                Duration.ofSeconds(intervalSeconds),
+                () -> hasLeader,
+                () -> notifications++,
+                clock);
         poller.start();
         return poller;
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     30  | false | 10.0.0.1 | 100 | [0, 1, 3, 7, 15, 45, 75]
                     30  | false | garbage  | 100 | [0, 1, 3, 7, 15, 45, 75]
                     30  | true  | 10.0.0.1 | 700 | [0, 315, 615]
@@ -46,8 +41,7 @@ class AutoJoinPollerTest {
                     600 | true  | 10.0.0.1 | 700 | [0, 615]
                     0   | false | 10.0.0.1 | 6   | [0, 1, 2, 3, 4, 5, 6]
                     """)
-    void limitsRateOfLookups(
-            int interval, boolean leader, String output, int seconds, String expected) {
+    void limitsRateOfLookups(int interval, boolean leader, String output, int seconds, String expected) {
         hasLeader = leader;
         result = List.of(output);
         start(interval);
@@ -73,8 +67,7 @@ class AutoJoinPollerTest {
         clock.advance(Duration.ZERO);
         assertThat(poller.isFirstLookupPending()).isFalse();
 
-        for (List<String> next :
-                List.of(List.of("10.0.0.1"), List.<String>of(), List.of("10.0.0.2", "garbage"))) {
+        for (List<String> next : List.of(List.of("10.0.0.1"), List.<String>of(), List.of("10.0.0.2", "garbage"))) {
             result = next;
             clock.advance(Duration.ofSeconds(2));
             assertThat(poller.addresses()).containsExactly("10.0.0.1");

@@ -30,33 +30,29 @@ import registry.testsupport.CloudStub.Response;
 
 /** Tests the lookups of both providers against a stub on loopback. */
 class CloudProvidersTest {
-    @AutoClose private CloudStub cloud;
+    @AutoClose
+    private CloudStub cloud;
+
     private final Map<String, String> environment = new HashMap<>();
 
     @BeforeEach
     void start() throws IOException {
         cloud = new CloudStub();
         environment.putAll(cloud.environment());
-        cloud.instances.addAll(
-                List.of(
-                        new Instance("10.0.0.1", "server", "europe-west1-b"),
-                        new Instance("10.0.0.9", "a&b c", "us-east1-b"),
-                        new Instance("10.0.0.2", "server", "us-east1-b"),
-                        new Instance("10.0.0.3", "server", "us-east1-b")));
+        cloud.instances.addAll(List.of(
+                new Instance("10.0.0.1", "server", "europe-west1-b"),
+                new Instance("10.0.0.9", "a&b c", "us-east1-b"),
+                new Instance("10.0.0.2", "server", "us-east1-b"),
+                new Instance("10.0.0.3", "server", "us-east1-b")));
     }
 
     private List<String> lookUp(String text) throws IOException, InterruptedException {
-        String entry =
-                text.replace("AWS", cloud.awsEntry("server"))
-                        .replace("GCE", "provider=gce tag_value=server");
+        String entry = text.replace("AWS", cloud.awsEntry("server")).replace("GCE", "provider=gce tag_value=server");
         return AutoJoinEntry.parse(entry).lookUp(environment);
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     AWS service=ec2                                 | 10.0.0.1 10.0.0.2 10.0.0.3
                     AWS addr_type=public_v4                         | 192.0.2.1
                     AWS addr_type=public_v6                         | 2001:db8::1
@@ -112,9 +108,7 @@ class CloudProvidersTest {
         }
         assertThat(lookUp("AWS region=eu-west-1")).hasSize(3);
         cloud.credential = "k";
-        assertThat(
-                        lookUp(
-                                "AWS region=eu-west-1 access_key_id=k secret_access_key=k session_token=k"))
+        assertThat(lookUp("AWS region=eu-west-1 access_key_id=k secret_access_key=k session_token=k"))
                 .hasSize(3);
         assertThat(cloud.requestedPaths).containsOnly("/");
     }
@@ -156,10 +150,7 @@ class CloudProvidersTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     AWS region=us-east-1               | status 401: AuthFailure
                     GCE project_name=other             | Permission denied
                     GCE label_key=role label_value=web | found no addresses
@@ -170,10 +161,7 @@ class CloudProvidersTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     AWS | / | 503 | <Code>RequestLimitExceeded</Code><Key>SECRET</Key> | status 503: RequestLimitExceeded <hidden>
                     AWS | / | 200 | <DescribeInstancesResponse><reservationSet>        | invalid XML
                     AWS | / | 200 | <html/>                                            | found /html
@@ -187,8 +175,7 @@ class CloudProvidersTest {
                     GCE | /compute/v1/projects/shop/zones                  | 200 | []                  | not a JSON object
                     GCE | /compute/v1/projects/shop/zones/us-east1-b/instances | 429 | Quota of SECRET | Quota of <hidden>
                     """)
-    void reportsBadResponseWithoutCredentials(
-            String entry, String path, int status, String body, String message) {
+    void reportsBadResponseWithoutCredentials(String entry, String path, int status, String body, String message) {
         cloud.overrides.put(path, new Response(status, body.replace("SECRET", SECRET)));
         assertThatThrownBy(() -> lookUp(entry))
                 .isInstanceOf(IOException.class)
@@ -200,23 +187,18 @@ class CloudProvidersTest {
     @ValueSource(strings = {"", "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n<"})
     void canceledLookupClosesHangingConnection(String partialResponse) throws Exception {
         try (var api = new ServerSocket(0, 1, InetAddress.ofLiteral("127.0.0.1"))) {
-            var entry =
-                    AutoJoinEntry.parse(
-                            "provider=aws tag_key=a region=r access_key_id=k secret_access_key=k endpoint=http://127.0.0.1:"
-                                    + api.getLocalPort());
-            var poller =
-                    new AutoJoinPoller(entry, Duration.ZERO, () -> false, () -> {}, Clock.SYSTEM);
+            var entry = AutoJoinEntry.parse(
+                    "provider=aws tag_key=a region=r access_key_id=k secret_access_key=k endpoint=http://127.0.0.1:"
+                            + api.getLocalPort());
+            var poller = new AutoJoinPoller(entry, Duration.ZERO, () -> false, () -> {}, Clock.SYSTEM);
             poller.start();
             try (poller;
                     Socket connection = api.accept()) {
                 assertThat(connection.getInputStream().read()).isEqualTo('P');
-                connection
-                        .getOutputStream()
-                        .write(partialResponse.getBytes(StandardCharsets.UTF_8));
+                connection.getOutputStream().write(partialResponse.getBytes(StandardCharsets.UTF_8));
                 poller.close();
                 await().untilAsserted(() ->
-                        assertThatThrownBy(() -> connection.sendUrgentData(0))
-                                .isInstanceOf(IOException.class));
+                        assertThatThrownBy(() -> connection.sendUrgentData(0)).isInstanceOf(IOException.class));
             }
         }
     }

@@ -16,18 +16,16 @@ class SnapshotOwnerElectionTest {
         if (saves) {
             SnapshotOwnerElection.addCandidateTag(tags);
         }
-        return new MembershipView.Peer(
-                "", name, "10.0.0.1", true, 8300, state, tags, new TreeMap<>());
+        return new MembershipView.Peer("", name, "10.0.0.1", true, 8300, state, tags, new TreeMap<>());
     }
 
     @Test
     void selectsFirstLiveCandidateByName() {
-        var all =
-                List.of(
-                        peer("a", State.ALIVE, false),
-                        peer("b", State.FAILED, true),
-                        peer("d", State.ALIVE, true),
-                        peer("c", State.ALIVE, true));
+        var all = List.of(
+                peer("a", State.ALIVE, false),
+                peer("b", State.FAILED, true),
+                peer("d", State.ALIVE, true),
+                peer("c", State.ALIVE, true));
         assertThat(all)
                 .filteredOn(peer -> SnapshotOwnerElection.isOwner(all, peer.name()))
                 .extracting(MembershipView.Peer::name)

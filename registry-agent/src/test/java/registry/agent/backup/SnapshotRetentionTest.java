@@ -29,16 +29,17 @@ import registry.server.snapshot.SnapshotArchive;
 import registry.server.state.State;
 
 /**
- * Tests retention with servers that share a directory. The servers restart, fail to save, change
- * clusters and have wrong clocks, in random order. After every step, the directory must hold
- * exactly the last {@code retain} snapshots of every cluster that has ever existed.
+ * Tests retention with servers that share a directory. The servers restart, fail to save, change clusters and have
+ * wrong clocks, in random order. After every step, the directory must hold exactly the last {@code retain} snapshots of
+ * every cluster that has ever existed.
  */
 class SnapshotRetentionTest {
     private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
     private static final Duration INTERVAL = Duration.ofHours(1);
     private static final int STEPS = 80;
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     /** The serial numbers of the snapshots that should exist, by cluster ID and oldest first. */
     private final Map<String, List<Long>> expected = new HashMap<>();
@@ -74,9 +75,7 @@ class SnapshotRetentionTest {
                 throw new IOException("No space left on device");
             }
             serialNumber++;
-            var info =
-                    new ArchiveInfo(
-                            "", serialNumber, 1, SnapshotArchive.VERSION, "dc1", "n1", clusterId);
+            var info = new ArchiveInfo("", serialNumber, 1, SnapshotArchive.VERSION, "dc1", "n1", clusterId);
             SnapshotArchive.write(info, State.empty(), Fsm.TABLES, out);
             List<Long> kept = expected.computeIfAbsent(clusterId, _ -> new ArrayList<>());
             kept.add(serialNumber);
@@ -107,7 +106,7 @@ class SnapshotRetentionTest {
                 case 4 -> server.clusterId = "";
                 case 5 -> server.clock.setNow(START.plus(Duration.ofDays(random.nextInt(-9, 9))));
                 default ->
-                        servers.forEach(each -> each.clock.setNow(each.clock.now().plus(INTERVAL)));
+                    servers.forEach(each -> each.clock.setNow(each.clock.now().plus(INTERVAL)));
             }
             server.isDiskFull = random.nextInt(10) == 0;
 
@@ -151,9 +150,7 @@ class SnapshotRetentionTest {
                 .asString()
                 .endsWith("-first.snap");
         assertThat(store.newestFile(Optional.of("third"))).isEmpty();
-        assertThat(store.newestFile(Optional.empty()))
-                .isPresent()
-                .isEqualTo(store.newestFile(Optional.of("second")));
+        assertThat(store.newestFile(Optional.empty())).isPresent().isEqualTo(store.newestFile(Optional.of("second")));
     }
 
     /** Reads the serial numbers from the archives, in the order of their file names. */

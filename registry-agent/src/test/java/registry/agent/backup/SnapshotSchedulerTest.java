@@ -31,17 +31,15 @@ import registry.server.snapshot.SnapshotArchive;
 import registry.server.state.State;
 import registry.testsupport.FileSyncs;
 
-/**
- * Tests that snapshots are saved when due, and that old ones are deleted only after a new one is
- * verified.
- */
+/** Tests that snapshots are saved when due, and that old ones are deleted only after a new one is verified. */
 class SnapshotSchedulerTest {
     private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
     private static final Duration HOUR = Duration.ofHours(1);
 
     private static final String CLUSTER = "c1";
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     private final VirtualClock clock = new VirtualClock();
     private byte[] archive = {};
@@ -62,8 +60,7 @@ class SnapshotSchedulerTest {
     }
 
     private SnapshotStore store(int retain, @Nullable Path path, String command) {
-        return new SnapshotStore(
-                new SnapshotAgentConfig(HOUR, retain, path, command), dir.resolve("scratch"));
+        return new SnapshotStore(new SnapshotAgentConfig(HOUR, retain, path, command), dir.resolve("scratch"));
     }
 
     private SnapshotScheduler scheduler(SnapshotStore store) {
@@ -124,9 +121,7 @@ class SnapshotSchedulerTest {
         assertThat(scheduler.saveIfDue()).isEqualTo(new NotDue());
         assertThat(files()).containsExactly(name(START), name(START.plus(HOUR)));
         assertThat(Files.readAllBytes(dir.resolve(name(START)))).isEqualTo(archive);
-        assertThat(
-                        PosixFilePermissions.toString(
-                                Files.getPosixFilePermissions(dir.resolve(name(START)))))
+        assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(dir.resolve(name(START)))))
                 .isEqualTo("rw-------");
     }
 
@@ -166,8 +161,7 @@ class SnapshotSchedulerTest {
         var scheduler = scheduler(store(1, dir, ""));
         save(scheduler, 1);
         archive[archive.length / 2] ^= 1;
-        assertThat(((Failed) scheduler.saveIfDue()).reason())
-                .startsWith("snapshot verification failed: ");
+        assertThat(((Failed) scheduler.saveIfDue()).reason()).startsWith("snapshot verification failed: ");
         assertThat(files()).containsExactly(name(START));
     }
 
@@ -185,8 +179,7 @@ class SnapshotSchedulerTest {
     @Test
     void passesSnapshotToCommandAndDeletesLocalCopy() throws Exception {
         Path copy = dir.resolve("away");
-        store(1, null, "cp \"$SNAPSHOT_FILE\" " + copy)
-                .save(out -> out.write(archive), clock.now());
+        store(1, null, "cp \"$SNAPSHOT_FILE\" " + copy).save(out -> out.write(archive), clock.now());
         assertThat(copy).hasBinaryContent(archive);
         assertThat(dir.resolve("scratch")).isEmptyDirectory();
         SnapshotStore failing = store(1, null, "echo no bucket; exit 3");
@@ -198,12 +191,11 @@ class SnapshotSchedulerTest {
     void retriesOfFailingCommandKeepOneFilePerInterval() throws Exception {
         Path kept = dir.resolve("kept");
         SnapshotStore failing = store(5, kept, "exit 3");
-        for (Instant time :
-                List.of(
-                        START,
-                        START.plusSeconds(1),
-                        START.plusSeconds(2),
-                        START.plus(failing.config().interval()))) {
+        for (Instant time : List.of(
+                START,
+                START.plusSeconds(1),
+                START.plusSeconds(2),
+                START.plus(failing.config().interval()))) {
             assertThatThrownBy(() -> failing.save(out -> out.write(archive), time))
                     .hasMessageContaining("command failed");
         }

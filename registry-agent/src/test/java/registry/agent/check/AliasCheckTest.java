@@ -27,19 +27,14 @@ class AliasCheckTest {
         var warning = check("web", "warning");
         var critical = check("", "critical");
 
-        assertThat(evaluate("n", "web", List.of(passing), true))
-                .isEqualTo(CheckResult.passing("All checks passing."));
+        assertThat(evaluate("n", "web", List.of(passing), true)).isEqualTo(CheckResult.passing("All checks passing."));
         assertThat(evaluate("n", "web", List.of(warning, passing), true))
                 .isEqualTo(CheckResult.warning("Aliased check \"name\" failing: out"));
-        assertThat(evaluate("n", "web", List.of(warning, critical, warning), true).status())
+        assertThat(evaluate("n", "web", List.of(warning, critical, warning), true)
+                        .status())
                 .isEqualTo(CRITICAL);
-        assertThat(
-                        evaluate(
-                                        "n",
-                                        "",
-                                        List.of(check("web", "critical"), check("", "warning")),
-                                        true)
-                                .status())
+        assertThat(evaluate("n", "", List.of(check("web", "critical"), check("", "warning")), true)
+                        .status())
                 .isEqualTo(WARNING);
     }
 
@@ -55,8 +50,7 @@ class AliasCheckTest {
         });
     }
 
-    private static CheckResult evaluate(
-            String node, String service, List<HealthCheck> checks, boolean exists) {
+    private static CheckResult evaluate(String node, String service, List<HealthCheck> checks, boolean exists) {
         return AliasCheck.evaluate(node, service, checks, exists, _ -> true);
     }
 }

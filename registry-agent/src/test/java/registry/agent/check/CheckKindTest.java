@@ -33,19 +33,16 @@ class CheckKindTest {
     void selectsFirstMatchingType(String definition, String type) {
         byte[] json = definition.replace('\'', '"').getBytes(UTF_8);
 
-        assertThat(CheckKind.typeOf(Json.read(json, HealthCheckDefinition.class))).isEqualTo(type);
+        assertThat(CheckKind.typeOf(Json.read(json, HealthCheckDefinition.class)))
+                .isEqualTo(type);
     }
 
     @Test
     void definitionInheritsTheFieldsOfEveryType() throws NoSuchMethodException {
-        List<Class<?>> typesWithFields =
-                CheckKind.ALL.stream()
-                        .<Class<?>>map(CheckKind::check)
-                        .filter(type ->
-                                type != null
-                                        && type.isRecord()
-                                        && type.getRecordComponents().length > 0)
-                        .toList();
+        List<Class<?>> typesWithFields = CheckKind.ALL.stream()
+                .<Class<?>>map(CheckKind::check)
+                .filter(type -> type != null && type.isRecord() && type.getRecordComponents().length > 0)
+                .toList();
         InheritsFields inherited =
                 CheckDefinition.class.getMethod("kindMembers").getAnnotation(InheritsFields.class);
 

@@ -36,15 +36,15 @@ class CheckSchedulerTest {
     private final BlockingQueue<CheckResult> results = new LinkedBlockingQueue<>();
     private final List<CheckScheduler.Job> jobs = new ArrayList<>();
 
-    @TempDir Path dir;
+    @TempDir
+    Path dir;
 
     @AfterEach
     void stopJobs() {
         jobs.forEach(CheckScheduler.Job::stop);
     }
 
-    private CheckScheduler.Job start(
-            CheckDefinition check, CheckStatus status, Consumer<CheckResult> listener) {
+    private CheckScheduler.Job start(CheckDefinition check, CheckStatus status, Consumer<CheckResult> listener) {
         jobs.add(scheduler.start(check, () -> status, false, servers, listener));
         return jobs.getLast();
     }
@@ -53,15 +53,13 @@ class CheckSchedulerTest {
     void runsCheckPromptlyAndRepeatedly() throws Exception {
         start(Checks.script("a", Duration.ofMillis(100), "echo hi"), CRITICAL, results::add);
         for (int run = 0; run < 3; run++) {
-            assertThat(results.poll(WAKEUP_SECONDS, SECONDS))
-                    .isEqualTo(CheckResult.passing("hi\n"));
+            assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.passing("hi\n"));
         }
     }
 
     @Test
     void runNowTriggersEarlyRun() throws Exception {
-        CheckScheduler.Job job =
-                start(Checks.script("a", MINUTE, "true"), CRITICAL, results::add);
+        CheckScheduler.Job job = start(Checks.script("a", MINUTE, "true"), CRITICAL, results::add);
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isNotNull();
 
         assertThat(job.runNow()).isTrue();
@@ -71,16 +69,12 @@ class CheckSchedulerTest {
     @Test
     void runNowDuringRunTriggersAnotherRun() {
         var job = new CompletableFuture<CheckScheduler.Job>();
-        job.complete(
-                start(
-                        Checks.script("a", MINUTE, "true"),
-                        CRITICAL,
-                        result -> {
-                            if (results.isEmpty()) {
-                                job.join().runNow();
-                            }
-                            results.add(result);
-                        }));
+        job.complete(start(Checks.script("a", MINUTE, "true"), CRITICAL, result -> {
+            if (results.isEmpty()) {
+                job.join().runNow();
+            }
+            results.add(result);
+        }));
 
         awaitWakeUp().until(() -> results.size() == 2);
     }
@@ -92,8 +86,7 @@ class CheckSchedulerTest {
             delays.add(scheduler.initialDelay(others, MINUTE));
         }
 
-        assertThat(delays.subList(0, 50))
-                .allMatch(delay -> delay.compareTo(Duration.ofMillis(100)) < 0);
+        assertThat(delays.subList(0, 50)).allMatch(delay -> delay.compareTo(Duration.ofMillis(100)) < 0);
         assertThat(delays).allMatch(delay -> delay.compareTo(Duration.ofSeconds(2)) < 0);
         assertThat(delays)
                 .filteredOn(delay -> delay.compareTo(Duration.ofMillis(500)) > 0)
@@ -152,10 +145,9 @@ class CheckSchedulerTest {
                 "a",
                 MINUTE,
                 script.formatted(dir.resolve("runs"), exit),
-                check ->
-                        check.put("SuccessBeforePassing", successes)
-                                .put("FailuresBeforeWarning", warnings)
-                                .put("FailuresBeforeCritical", failures));
+                check -> check.put("SuccessBeforePassing", successes)
+                        .put("FailuresBeforeWarning", warnings)
+                        .put("FailuresBeforeCritical", failures));
     }
 
     private void awaitRuns(int count) {
@@ -167,17 +159,15 @@ class CheckSchedulerTest {
     void stoppedCheckReportsNothing() throws Exception {
         Path pid = dir.resolve("pid");
         CheckScheduler.Job job =
-                start(
-                        Checks.script("a", MINUTE, "echo $$ >" + pid + "; sleep 600"),
-                        CRITICAL,
-                        results::add);
+                start(Checks.script("a", MINUTE, "echo $$ >" + pid + "; sleep 600"), CRITICAL, results::add);
         awaitWakeUp().until(() -> Files.exists(pid) && Files.size(pid) > 1);
 
         job.stop();
 
         awaitWakeUp()
-                .until(() ->
-                        ProcessHandle.of(Long.parseLong(Files.readString(pid).strip())).isEmpty());
+                .until(() -> ProcessHandle.of(
+                                Long.parseLong(Files.readString(pid).strip()))
+                        .isEmpty());
         assertThat(results).isEmpty();
     }
 
@@ -191,17 +181,12 @@ class CheckSchedulerTest {
 
     @Test
     void runsCustomCheckType() throws Exception {
-        CheckDefinition definition =
-                Json.read(
-                        """
+        CheckDefinition definition = Json.read("""
                         {"Name": "new", "Echo": "ho", "EchoTwice": true, "Interval": "10s"}
-                        """
-                                .getBytes(UTF_8),
-                        CheckDefinition.class);
+                        """.getBytes(UTF_8), CheckDefinition.class);
 
-        jobs.add(
-                scheduler(List.of(new CheckKind("echo", EchoCheck.class)))
-                        .start(definition, () -> CRITICAL, false, servers, results::add));
+        jobs.add(scheduler(List.of(new CheckKind("echo", EchoCheck.class)))
+                .start(definition, () -> CRITICAL, false, servers, results::add));
 
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.passing("hoho"));
     }
@@ -221,9 +206,8 @@ class CheckSchedulerTest {
     void unexpectedExceptionMakesEveryRunCritical(String thrown) throws Exception {
         CheckDefinition definition =
                 Checks.check("a", check -> check.put("Broken", thrown).put("Interval", "1m"));
-        CheckScheduler.Job job =
-                scheduler(List.of(new CheckKind("broken", BrokenCheck.class)))
-                        .start(definition, () -> CRITICAL, false, servers, results::add);
+        CheckScheduler.Job job = scheduler(List.of(new CheckKind("broken", BrokenCheck.class)))
+                .start(definition, () -> CRITICAL, false, servers, results::add);
 
         for (int run = 0; run < 2; run++) {
             CheckResult result = results.poll(WAKEUP_SECONDS, SECONDS);

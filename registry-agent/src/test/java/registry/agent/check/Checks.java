@@ -15,7 +15,8 @@ public final class Checks {
     /** Returns a check whose JSON fields are set by {@code fields}. */
     public static CheckDefinition check(String id, Consumer<ObjectNode> fields) {
         return Json.of(
-                CheckDefinition.class, check -> fields.accept(check.put("ID", id).put("Name", id)));
+                CheckDefinition.class,
+                check -> fields.accept(check.put("ID", id).put("Name", id)));
     }
 
     private static CheckDefinition ttl(String id, Duration ttl, Consumer<ObjectNode> fields) {
@@ -42,14 +43,11 @@ public final class Checks {
         return script(id, interval, script, check -> {});
     }
 
-    static CheckDefinition script(
-            String id, Duration interval, String script, Consumer<ObjectNode> fields) {
+    static CheckDefinition script(String id, Duration interval, String script, Consumer<ObjectNode> fields) {
         return check(
                 id,
-                check ->
-                        fields.accept(
-                                check.putPOJO("Args", List.of("/bin/sh", "-c", script))
-                                        .putPOJO("Interval", interval)));
+                check -> fields.accept(
+                        check.putPOJO("Args", List.of("/bin/sh", "-c", script)).putPOJO("Interval", interval)));
     }
 
     public static CheckDefinition tcp(String id, Duration interval, String address) {

@@ -32,32 +32,18 @@ class DockerCheckTest {
     @BeforeEach
     void start() throws IOException {
         engine = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        engine.createContext("/containers/up/exec", call -> {
+            var execConfig = Json.tree(call.getRequestBody().readAllBytes());
+            boolean isValid = call.getRequestHeaders().get("Content-Type").equals(List.of("application/json"))
+                    && execConfig.path("Cmd").toString().equals("[\"check\",\"all\"]");
+            respond(call, isValid ? 201 : 400, "{\"Id\":\"e1\"}");
+        });
         engine.createContext(
-                "/containers/up/exec",
-                call -> {
-                    var execConfig = Json.tree(call.getRequestBody().readAllBytes());
-                    boolean isValid =
-                            call.getRequestHeaders()
-                                            .get("Content-Type")
-                                            .equals(List.of("application/json"))
-                                    && execConfig
-                                            .path("Cmd")
-                                            .toString()
-                                            .equals("[\"check\",\"all\"]");
-                    respond(call, isValid ? 201 : 400, "{\"Id\":\"e1\"}");
-                });
-        engine.createContext(
-                "/containers/stopped/exec",
-                call -> respond(call, 409, "{\"message\":\"is not running\"}"));
+                "/containers/stopped/exec", call -> respond(call, 409, "{\"message\":\"is not running\"}"));
         engine.createContext(
                 "/exec/e1/start",
-                call ->
-                        respond(
-                                call,
-                                200,
-                                "\1\0\0\0\0\0\0\5memor\2\0\0\0\0\0\0\0\1\0\0\0\0\0\0\6y full"));
-        engine.createContext(
-                "/exec/e1/json", call -> respond(call, 200, "{\"ExitCode\":" + exit + "}"));
+                call -> respond(call, 200, "\1\0\0\0\0\0\0\5memor\2\0\0\0\0\0\0\0\1\0\0\0\0\0\0\6y full"));
+        engine.createContext("/exec/e1/json", call -> respond(call, 200, "{\"ExitCode\":" + exit + "}"));
         engine.start();
     }
 
@@ -75,13 +61,12 @@ class DockerCheckTest {
 
     private CheckResult run(String container) throws InterruptedException {
         var definition = Checks.check("c", check -> check.putPOJO("Args", List.of("check", "all")));
-        var context =
-                new Check.Context(
-                        definition,
-                        new OutboundTls.Options(ClientTls.DEFAULT, ""),
-                        Duration.ofSeconds(20),
-                        4096,
-                        new FakeServers());
+        var context = new Check.Context(
+                definition,
+                new OutboundTls.Options(ClientTls.DEFAULT, ""),
+                Duration.ofSeconds(20),
+                4096,
+                new FakeServers());
         var uri = URI.create("http://127.0.0.1:" + engine.getAddress().getPort());
         return new DockerCheck(container, "/bin/bash").run(context, uri);
     }
@@ -98,16 +83,15 @@ class DockerCheckTest {
     @Test
     void timesOutWhenTheResponseNeverCompletes() throws Exception {
         try (var slow = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            Thread.startVirtualThread(
-                    new FutureTask<>(() -> {
-                        try (Socket socket = slow.accept()) {
-                            while (!slow.isClosed()) {
-                                socket.getOutputStream().write('H');
-                                LockSupport.parkNanos(Duration.ofMillis(50).toNanos());
-                            }
-                            return true;
-                        }
-                    }));
+            Thread.startVirtualThread(new FutureTask<>(() -> {
+                try (Socket socket = slow.accept()) {
+                    while (!slow.isClosed()) {
+                        socket.getOutputStream().write('H');
+                        LockSupport.parkNanos(Duration.ofMillis(50).toNanos());
+                    }
+                    return true;
+                }
+            }));
             var context = Checks.context(null, Duration.ofMillis(300), 4096);
             var uri = URI.create("http://127.0.0.1:" + slow.getLocalPort());
 

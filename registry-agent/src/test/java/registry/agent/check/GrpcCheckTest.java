@@ -28,14 +28,10 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/**
- * Tests gRPC and H2PING checks against a server that responds with handwritten HTTP/2 frames (RFC
- * 9113).
- */
+/** Tests gRPC and H2PING checks against a server that responds with handwritten HTTP/2 frames (RFC 9113). */
 class GrpcCheckTest {
     /** The payload of the check's PING frame. */
-    private static final String PING =
-            HexFormat.of().formatHex("registry".getBytes(StandardCharsets.US_ASCII));
+    private static final String PING = HexFormat.of().formatHex("registry".getBytes(StandardCharsets.US_ASCII));
 
     /** The HPACK encoding of {@code :status: 200} and the gRPC content type. */
     private static final String HEADER_BLOCK = "88" + field("content-type", "application/grpc");
@@ -45,7 +41,9 @@ class GrpcCheckTest {
     private static final String SERVING = frame(0, 0, 1, "00000000020801");
     private static final String OK = frame(1, 5, 1, field("grpc-status", "0"));
 
-    @AutoClose private ServerSocket server;
+    @AutoClose
+    private ServerSocket server;
+
     private String address;
     private volatile String received = "";
 
@@ -66,14 +64,8 @@ class GrpcCheckTest {
         "01000000020801, critical, exactly one uncompressed message",
         "0000000002080100000000020801, critical, exactly one uncompressed message"
     })
-    void servingStatusDeterminesResult(String message, String status, String expectedOutput)
-            throws Exception {
-        serve(
-                SETTINGS
-                        + frame(6, 0, 0, "0102030405060708")
-                        + HEADERS
-                        + frame(0, 0, 1, message)
-                        + OK);
+    void servingStatusDeterminesResult(String message, String status, String expectedOutput) throws Exception {
+        serve(SETTINGS + frame(6, 0, 0, "0102030405060708") + HEADERS + frame(0, 0, 1, message) + OK);
 
         CheckResult result = check(address + "/web");
 
@@ -98,14 +90,9 @@ class GrpcCheckTest {
         return Stream.of(
                 argumentSet(
                         "split and padded DATA",
-                        HEADERS
-                                + frame(0, 8, 1, "02" + "000000" + "ffff")
-                                + frame(0, 0, 1, "00020801")
-                                + OK),
+                        HEADERS + frame(0, 8, 1, "02" + "000000" + "ffff") + frame(0, 0, 1, "00020801") + OK),
                 argumentSet("graceful GOAWAY", goAway(1, 0) + HEADERS + SERVING + OK),
-                argumentSet(
-                        "GOAWAY for the largest ID",
-                        HEADERS + goAway(0x7fffffff, 0) + SERVING + OK),
+                argumentSet("GOAWAY for the largest ID", HEADERS + goAway(0x7fffffff, 0) + SERVING + OK),
                 argumentSet(
                         "padding, priority and CONTINUATION",
                         frame(1, 0x28, 1, "01" + "0000000010" + HEADER_BLOCK.substring(0, 8) + "00")
@@ -125,8 +112,7 @@ class GrpcCheckTest {
     void passesForEveryValidEncodingOfServing(String frames) throws Exception {
         serve(SETTINGS + frames);
 
-        assertThat(check(address))
-                .isEqualTo(CheckResult.passing("gRPC check " + address + ": success"));
+        assertThat(check(address)).isEqualTo(CheckResult.passing("gRPC check " + address + ": success"));
     }
 
     static Stream<Arguments> failedCalls() {
@@ -136,27 +122,18 @@ class GrpcCheckTest {
                 arguments(
                         frame(1, 5, 1, HEADER_BLOCK + denied),
                         "rpc error: code = Unauthenticated desc = token missing"),
-                arguments(
-                        HEADERS + SERVING + frame(1, 5, 1, broken),
-                        "rpc error: code = Internal desc = 100%"),
-                arguments(
-                        HEADERS + frame(0, 1, 1, "00000000020801"),
-                        "without a grpc-status trailer"),
-                arguments(
-                        HEADERS + SERVING + frame(3, 0, 1, "00000002"),
-                        "RST_STREAM with error code 2"),
+                arguments(HEADERS + SERVING + frame(1, 5, 1, broken), "rpc error: code = Internal desc = 100%"),
+                arguments(HEADERS + frame(0, 1, 1, "00000000020801"), "without a grpc-status trailer"),
+                arguments(HEADERS + SERVING + frame(3, 0, 1, "00000002"), "RST_STREAM with error code 2"),
                 arguments(goAway(0, 11), "GOAWAY with error code 11"),
                 arguments(frame(1, 5, 1, "8d"), "not a gRPC response: HTTP status 404"),
                 arguments(frame(1, 5, 1, "fe"), "invalid HTTP/2 headers"),
+                arguments(HEADERS + frame(0, 0, 1, "00".repeat(9000)).repeat(2), "exceeds 16384 bytes"),
                 arguments(
-                        HEADERS + frame(0, 0, 1, "00".repeat(9000)).repeat(2),
-                        "exceeds 16384 bytes"),
-                arguments(
-                        frame(1, 0, 1, HEADER_BLOCK) + frame(9, 0, 1, "00".repeat(9000)).repeat(3),
+                        frame(1, 0, 1, HEADER_BLOCK)
+                                + frame(9, 0, 1, "00".repeat(9000)).repeat(3),
                         "not valid HTTP/2"),
-                arguments(
-                        frame(1, 5, 1, HEADER_BLOCK + field("UPPER", "case")),
-                        "invalid HTTP/2 headers"),
+                arguments(frame(1, 5, 1, HEADER_BLOCK + field("UPPER", "case")), "invalid HTTP/2 headers"),
                 arguments(SERVING + OK, "not valid HTTP/2"));
     }
 
@@ -173,20 +150,15 @@ class GrpcCheckTest {
 
     @Test
     void nonHttp2ServerIsCritical() throws Exception {
-        serve(
-                HexFormat.of()
-                        .formatHex(
-                                "HTTP/1.1 400 Bad Request\r\n\r\n"
-                                        .getBytes(StandardCharsets.US_ASCII)));
+        serve(HexFormat.of().formatHex("HTTP/1.1 400 Bad Request\r\n\r\n".getBytes(StandardCharsets.US_ASCII)));
         assertThat(check(address).output()).contains("the response is not valid HTTP/2");
     }
 
     @Test
     void reportsTimeoutAndRefusedConnection() throws Exception {
-        assertThat(
-                        new GrpcCheck(address, false)
-                                .run(Checks.context(null, Duration.ofMillis(300), 4096))
-                                .output())
+        assertThat(new GrpcCheck(address, false)
+                        .run(Checks.context(null, Duration.ofMillis(300), 4096))
+                        .output())
                 .endsWith("failed: context deadline exceeded");
         server.close();
         assertThat(check(address).output()).contains("connection refused");
@@ -206,8 +178,7 @@ class GrpcCheckTest {
         server.close();
         assertThat(ping().output())
                 .isEqualTo(
-                        "Failed to dial to %s: dial tcp %s: connect: connection refused"
-                                .formatted(address, address));
+                        "Failed to dial to %s: dial tcp %s: connect: connection refused".formatted(address, address));
     }
 
     private CheckResult ping() throws InterruptedException {
@@ -228,49 +199,45 @@ class GrpcCheckTest {
     }
 
     private static String text(String text) {
-        return "%02x".formatted(text.length())
-                + HexFormat.of().formatHex(text.getBytes(StandardCharsets.US_ASCII));
+        return "%02x".formatted(text.length()) + HexFormat.of().formatHex(text.getBytes(StandardCharsets.US_ASCII));
     }
 
     private static String frame(int type, int flags, int stream, String payloadHex) {
         int length = payloadHex.length() / 2;
-        ByteBuffer header =
-                ByteBuffer.allocate(9)
-                        .put((byte) 0)
-                        .putShort((short) length)
-                        .put((byte) type)
-                        .put((byte) flags)
-                        .putInt(stream);
+        ByteBuffer header = ByteBuffer.allocate(9)
+                .put((byte) 0)
+                .putShort((short) length)
+                .put((byte) type)
+                .put((byte) flags)
+                .putInt(stream);
         return HexFormat.of().formatHex(header.array()) + payloadHex;
     }
 
     /**
-     * Starts a thread that accepts one connection, reads up to the end of the first DATA or PING
-     * frame, and responds with the given bytes.
+     * Starts a thread that accepts one connection, reads up to the end of the first DATA or PING frame, and responds
+     * with the given bytes.
      */
     private void serve(String responseHex) {
-        Thread.ofVirtual()
-                .start(() -> {
-                    try (Socket socket = server.accept();
-                            OutputStream out = socket.getOutputStream()) {
-                        var in = new DataInputStream(socket.getInputStream());
-                        assertThat(new String(in.readNBytes(24), StandardCharsets.US_ASCII))
-                                .startsWith("PRI * HTTP/2.0");
-                        var all = new StringBuilder();
-                        for (int type = -1; type != 0 && type != 6; ) {
-                            int length = in.readUnsignedByte() << 16 | in.readUnsignedShort();
-                            type = in.readUnsignedByte();
-                            in.readNBytes(5);
-                            all.append(
-                                    new String(in.readNBytes(length), StandardCharsets.ISO_8859_1));
-                        }
-                        received = all.toString();
-                        out.write(HexFormat.of().parseHex(responseHex));
-                        out.flush();
-                        in.readAllBytes();
-                    } catch (IOException e) {
-                        throw new UncheckedIOException(e);
-                    }
-                });
+        Thread.ofVirtual().start(() -> {
+            try (Socket socket = server.accept();
+                    OutputStream out = socket.getOutputStream()) {
+                var in = new DataInputStream(socket.getInputStream());
+                assertThat(new String(in.readNBytes(24), StandardCharsets.US_ASCII))
+                        .startsWith("PRI * HTTP/2.0");
+                var all = new StringBuilder();
+                for (int type = -1; type != 0 && type != 6; ) {
+                    int length = in.readUnsignedByte() << 16 | in.readUnsignedShort();
+                    type = in.readUnsignedByte();
+                    in.readNBytes(5);
+                    all.append(new String(in.readNBytes(length), StandardCharsets.ISO_8859_1));
+                }
+                received = all.toString();
+                out.write(HexFormat.of().parseHex(responseHex));
+                out.flush();
+                in.readAllBytes();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
     }
 }

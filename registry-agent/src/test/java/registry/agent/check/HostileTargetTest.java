@@ -52,10 +52,7 @@ final class HostileTargetTest {
     enum Flood {
         CONTINUE("", "HTTP/1.1 100 Continue\r\n\r\n", "critical"),
         BODY(OK + "\r\n", "x", "passing"),
-        CHUNK_EXTENSIONS(
-                OK + "Transfer-Encoding: chunked\r\n\r\n",
-                "1;" + "e".repeat(4000) + "\r\nx\r\n",
-                "passing"),
+        CHUNK_EXTENSIONS(OK + "Transfer-Encoding: chunked\r\n\r\n", "1;" + "e".repeat(4000) + "\r\nx\r\n", "passing"),
         GZIP_BLOCKS(GZIP + GZIP_HEADER, hex("0208208000"), "passing"),
         GZIP_MEMBERS(GZIP, GZIP_HEADER + hex("03000000000000000000"), "passing"),
         GZIP_FILE_NAME(GZIP + hex("1f8b0808000000000003"), "x", "passing"),
@@ -73,9 +70,7 @@ final class HostileTargetTest {
         }
 
         List<Check> checks(String address, boolean useTls) {
-            return start.equals(SETTINGS)
-                    ? http2Checks(address, useTls)
-                    : List.of(http(address, useTls, ""));
+            return start.equals(SETTINGS) ? http2Checks(address, useTls) : List.of(http(address, useTls, ""));
         }
 
         void send(OutputStream out) throws IOException {
@@ -109,8 +104,7 @@ final class HostileTargetTest {
         Duration timeout = Duration.ofSeconds(2);
         for (boolean useTls : List.of(false, true)) {
             for (Flood flood : Flood.values()) {
-                for (Behavior behavior :
-                        List.<Behavior>of(flood::send, out -> drip(out, flood.start, flood.unit))) {
+                for (Behavior behavior : List.<Behavior>of(flood::send, out -> drip(out, flood.start, flood.unit))) {
                     for (Check check : flood.checks(serve(useTls, behavior), useTls)) {
                         runs.put(flood + " " + check, start(check, timeout));
                     }
@@ -120,16 +114,15 @@ final class HostileTargetTest {
             runs.put("unread request, TLS " + useTls, start(upload, timeout));
         }
         String address = serve(false, out -> drip(out, hex("1603033fff"), "x"));
-        for (Check check :
-                Stream.concat(
-                                Stream.of(new TcpCheck(address, true), http(address, true, "")),
-                                http2Checks(address, true).stream())
-                        .toList()) {
+        for (Check check : Stream.concat(
+                        Stream.of(new TcpCheck(address, true), http(address, true, "")),
+                        http2Checks(address, true).stream())
+                .toList()) {
             runs.put("slow handshake " + check, start(check, timeout));
         }
 
-        await().untilAsserted(
-                        () -> assertThat(runs.keySet()).allMatch(name -> runs.get(name).isDone()));
+        await().untilAsserted(() ->
+                assertThat(runs.keySet()).allMatch(name -> runs.get(name).isDone()));
         assertThat(runs.keySet()).allMatch(name -> runs.get(name).state() == Future.State.SUCCESS);
     }
 
@@ -164,13 +157,9 @@ final class HostileTargetTest {
         String page = "x".repeat(1_000_000) + "the end";
         String chunk = "c8\r\n" + "x".repeat(200) + "\r\n";
         List<FutureTask<CheckResult>> runs = new ArrayList<>();
-        for (String response :
-                List.of(
-                        OK + "Content-Length: " + page.length() + "\r\n\r\n" + page,
-                        OK
-                                + "Transfer-Encoding: chunked\r\n\r\n"
-                                + chunk.repeat(5000)
-                                + "7\r\nthe end\r\n0\r\n\r\n")) {
+        for (String response : List.of(
+                OK + "Content-Length: " + page.length() + "\r\n\r\n" + page,
+                OK + "Transfer-Encoding: chunked\r\n\r\n" + chunk.repeat(5000) + "7\r\nthe end\r\n0\r\n\r\n")) {
             for (boolean useTls : List.of(false, true)) {
                 String address = serve(useTls, out -> out.write(response.getBytes(ISO_8859_1)));
                 runs.add(start(http(address, useTls, ""), NO_TIMEOUT));
@@ -186,9 +175,7 @@ final class HostileTargetTest {
     /** The pages are more than the shared rate lets the checks read before their timeout. */
     @Test
     void manyLargePagesPassBesideEndlessTargets() throws Exception {
-        byte[] page =
-                (OK + "Content-Length: 1000000\r\n\r\n" + "x".repeat(1_000_000))
-                        .getBytes(ISO_8859_1);
+        byte[] page = (OK + "Content-Length: 1000000\r\n\r\n" + "x".repeat(1_000_000)).getBytes(ISO_8859_1);
         Check endless = http(serve(false, Flood.GZIP_BLOCKS::send), false, "");
         List<Check> checks = new ArrayList<>(Collections.nCopies(4, endless));
         for (boolean useTls : List.of(true, false)) {
@@ -215,13 +202,11 @@ final class HostileTargetTest {
 
         // Retry, because on a slow host the check can time out before the response starts.
         await().untilAsserted(() ->
-                assertThat(start(check, Duration.ofSeconds(1)).get().output())
-                        .contains("200 OK Output: xx"));
+                assertThat(start(check, Duration.ofSeconds(1)).get().output()).contains("200 OK Output: xx"));
     }
 
     private static Check http(String address, boolean useTls, String body) {
-        return new HttpCheck(
-                (useTls ? "https://" : "http://") + address, "PUT", Map.of(), body, false);
+        return new HttpCheck((useTls ? "https://" : "http://") + address, "PUT", Map.of(), body, false);
     }
 
     private static List<Check> http2Checks(String address, boolean useTls) {
@@ -251,24 +236,16 @@ final class HostileTargetTest {
         var server = new ServerSocket(0, 100, InetAddress.getLoopbackAddress());
         server.setReceiveBufferSize(2048);
         sockets.add(server);
-        Thread.ofPlatform()
-                .daemon()
-                .start(
-                        new FutureTask<>(() -> {
-                            while (true) {
-                                Socket socket = server.accept();
-                                sockets.add(socket);
-                                Thread.ofPlatform()
-                                        .daemon()
-                                        .start(
-                                                new FutureTask<>(() -> {
-                                                    behavior.send(
-                                                            (useTls ? secure(socket) : socket)
-                                                                    .getOutputStream());
-                                                    return true;
-                                                }));
-                            }
-                        }));
+        Thread.ofPlatform().daemon().start(new FutureTask<>(() -> {
+            while (true) {
+                Socket socket = server.accept();
+                sockets.add(socket);
+                Thread.ofPlatform().daemon().start(new FutureTask<>(() -> {
+                    behavior.send((useTls ? secure(socket) : socket).getOutputStream());
+                    return true;
+                }));
+            }
+        }));
         return "127.0.0.1:" + server.getLocalPort();
     }
 

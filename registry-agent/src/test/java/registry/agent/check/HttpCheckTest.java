@@ -47,12 +47,9 @@ import registry.common.tls.ClientTls;
 class HttpCheckTest {
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
     private static SSLContext selfSigned;
-    private static final OutboundTls.Options VERIFY =
-            new OutboundTls.Options(ClientTls.DEFAULT, "");
-    private static final OutboundTls.Options SKIP_VERIFY =
-            new OutboundTls.Options(ClientTls.INSECURE, "");
-    private static final Check.Context CONTEXT =
-            Checks.context(VERIFY, Duration.ofSeconds(5), 4096);
+    private static final OutboundTls.Options VERIFY = new OutboundTls.Options(ClientTls.DEFAULT, "");
+    private static final OutboundTls.Options SKIP_VERIFY = new OutboundTls.Options(ClientTls.INSECURE, "");
+    private static final Check.Context CONTEXT = Checks.context(VERIFY, Duration.ofSeconds(5), 4096);
 
     private HttpServer server;
     private String base;
@@ -63,43 +60,34 @@ class HttpCheckTest {
         base = "http://127.0.0.1:" + server.getAddress().getPort();
         server.createContext(
                 "/status/",
-                exchange ->
-                        respond(
-                                exchange,
-                                Integer.parseInt(exchange.getRequestURI().getPath().substring(8)),
-                                "hello"));
-        server.createContext(
-                "/echo",
-                exchange -> {
-                    String body =
-                            new String(
-                                    exchange.getRequestBody().readAllBytes(),
-                                    StandardCharsets.UTF_8);
-                    respond(
-                            exchange,
-                            200,
-                            exchange.getRequestMethod()
-                                    + " "
-                                    + exchange.getRequestURI()
-                                    + " "
-                                    + exchange.getRequestHeaders().getFirst("Host")
-                                    + " "
-                                    + exchange.getRequestHeaders().get("X")
-                                    + " "
-                                    + exchange.getRequestHeaders().getFirst("Connection")
-                                    + " "
-                                    + exchange.getRequestHeaders().getFirst("User-agent")
-                                    + " "
-                                    + body);
-                });
-        server.createContext(
-                "/to/",
-                exchange -> {
-                    int left = Integer.parseInt(exchange.getRequestURI().getPath().substring(4));
-                    exchange.getResponseHeaders()
-                            .add("Location", left == 0 ? "/echo" : "/to/" + (left - 1));
-                    respond(exchange, exchange.getRequestURI().getQuery() == null ? 302 : 307, "");
-                });
+                exchange -> respond(
+                        exchange,
+                        Integer.parseInt(exchange.getRequestURI().getPath().substring(8)),
+                        "hello"));
+        server.createContext("/echo", exchange -> {
+            String body = new String(exchange.getRequestBody().readAllBytes(), StandardCharsets.UTF_8);
+            respond(
+                    exchange,
+                    200,
+                    exchange.getRequestMethod()
+                            + " "
+                            + exchange.getRequestURI()
+                            + " "
+                            + exchange.getRequestHeaders().getFirst("Host")
+                            + " "
+                            + exchange.getRequestHeaders().get("X")
+                            + " "
+                            + exchange.getRequestHeaders().getFirst("Connection")
+                            + " "
+                            + exchange.getRequestHeaders().getFirst("User-agent")
+                            + " "
+                            + body);
+        });
+        server.createContext("/to/", exchange -> {
+            int left = Integer.parseInt(exchange.getRequestURI().getPath().substring(4));
+            exchange.getResponseHeaders().add("Location", left == 0 ? "/echo" : "/to/" + (left - 1));
+            respond(exchange, exchange.getRequestURI().getQuery() == null ? 302 : 307, "");
+        });
         server.createContext("/long", exchange -> respond(exchange, 200, "a".repeat(5000) + "z"));
         server.start();
     }
@@ -120,14 +108,7 @@ class HttpCheckTest {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "200,passing",
-        "204,passing",
-        "301,critical",
-        "404,critical",
-        "429,warning",
-        "500,critical"
-    })
+    @CsvSource({"200,passing", "204,passing", "301,critical", "404,critical", "429,warning", "500,critical"})
     void statusCodeDeterminesResult(int code, String status) throws Exception {
         assertThat(get(base + "/status/" + code).status()).hasToString(status);
     }
@@ -143,16 +124,13 @@ class HttpCheckTest {
                 "/metadata"
             })
     void restrictedCheckCannotReachCloudMetadata(String url) throws Exception {
-        server.createContext(
-                "/metadata",
-                exchange -> {
-                    exchange.getResponseHeaders().add("Location", "http://169.254.169.254/");
-                    respond(exchange, 302, "");
-                });
+        server.createContext("/metadata", exchange -> {
+            exchange.getResponseHeaders().add("Location", "http://169.254.169.254/");
+            respond(exchange, 302, "");
+        });
         String from = url.startsWith("/") ? base + url : url;
         HttpCheck check = check(from, "GET", Map.of(), "");
-        assertThat(TcpDialer.runRestricted(() -> check.run(CONTEXT)).output())
-                .contains("is a link-local address");
+        assertThat(TcpDialer.runRestricted(() -> check.run(CONTEXT)).output()).contains("is a link-local address");
         assertThat(check.run(CONTEXT).output()).doesNotContain("link-local");
     }
 
@@ -165,18 +143,11 @@ class HttpCheckTest {
 
     @Test
     void methodHeadersHostAndBodyAreSentAsDefined() throws Exception {
-        var check =
-                check(
-                        base + "/echo?a=b",
-                        "POST",
-                        Map.of(
-                                "X",
-                                List.of("y", "z"),
-                                "host",
-                                List.of("web.example"),
-                                "Connection",
-                                List.of("keep-alive")),
-                        "q");
+        var check = check(
+                base + "/echo?a=b",
+                "POST",
+                Map.of("X", List.of("y", "z"), "host", List.of("web.example"), "Connection", List.of("keep-alive")),
+                "q");
 
         assertThat(check.run(CONTEXT).output())
                 .endsWith("Output: POST /echo?a=b web.example [y, z] close Consul Health Check q");
@@ -196,8 +167,7 @@ class HttpCheckTest {
         redirect("/absolute", base + "/to/0");
         Map<String, List<String>> host = Map.of("Host", List.of("shop.example"));
 
-        assertThat(check(base + "/to/2", "", host, "").run(CONTEXT).output())
-                .contains("GET /echo shop.example");
+        assertThat(check(base + "/to/2", "", host, "").run(CONTEXT).output()).contains("GET /echo shop.example");
         assertThat(check(base + "/absolute", "", host, "").run(CONTEXT).output())
                 .contains("GET /echo 127.0.0.1:");
     }
@@ -209,45 +179,36 @@ class HttpCheckTest {
         server.createContext(
                 "/credentials",
                 exchange ->
-                        respond(
-                                exchange,
-                                200,
-                                "" + exchange.getRequestHeaders().get("Authorization")));
+                        respond(exchange, 200, "" + exchange.getRequestHeaders().get("Authorization")));
         Map<String, List<String>> header = Map.of("Authorization", List.of("secret"));
 
-        assertThat(check(base + "/again", "", header, "").run(CONTEXT).output())
-                .endsWith("[secret]");
+        assertThat(check(base + "/again", "", header, "").run(CONTEXT).output()).endsWith("[secret]");
         assertThat(check(base + "/away", "", header, "").run(CONTEXT).output()).endsWith("null");
     }
 
     private void redirect(String path, String location) {
-        server.createContext(
-                path,
-                exchange -> {
-                    exchange.getResponseHeaders().add("Location", location);
-                    respond(exchange, 302, "");
-                });
+        server.createContext(path, exchange -> {
+            exchange.getResponseHeaders().add("Location", location);
+            respond(exchange, 302, "");
+        });
     }
 
     @Test
     void decompressesGzipResponses() throws Exception {
-        server.createContext(
-                "/gzip",
-                exchange -> {
-                    exchange.getResponseHeaders().add("Content-Encoding", "gzip");
-                    exchange.sendResponseHeaders(200, 0);
-                    try (var out = new GZIPOutputStream(exchange.getResponseBody())) {
-                        out.write("fine".getBytes(StandardCharsets.UTF_8));
-                    }
-                });
+        server.createContext("/gzip", exchange -> {
+            exchange.getResponseHeaders().add("Content-Encoding", "gzip");
+            exchange.sendResponseHeaders(200, 0);
+            try (var out = new GZIPOutputStream(exchange.getResponseBody())) {
+                out.write("fine".getBytes(StandardCharsets.UTF_8));
+            }
+        });
 
         assertThat(get(base + "/gzip").output()).endsWith("200 OK Output: fine");
     }
 
     /**
-     * The {@code conversation} argument is the SOCKS5 handshake as a list of hex strings. The
-     * strings form pairs: the bytes that the proxy expects from the client, followed by the proxy's
-     * reply.
+     * The {@code conversation} argument is the SOCKS5 handshake as a list of hex strings. The strings form pairs: the
+     * bytes that the proxy expects from the client, followed by the proxy's reply.
      */
     @ParameterizedTest
     @CsvSource({
@@ -255,36 +216,27 @@ class HttpCheckTest {
         "'', 10.0.0.1, 050100 0500 050100010a0000010051 0500000301780000",
         "u:%70@, a.b, 05020002 0502 0101750170 0100 0501000303612e620051 05000001000000000000"
     })
-    void connectsThroughASocks5Proxy(String userInfo, String host, String conversation)
-            throws Exception {
+    void connectsThroughASocks5Proxy(String userInfo, String host, String conversation) throws Exception {
         try (var proxy = new ServerSocket(0, 1, LOOPBACK)) {
-            var served =
-                    new FutureTask<>(() -> {
-                        try (Socket client = proxy.accept();
-                                Socket target =
-                                        new Socket(LOOPBACK, server.getAddress().getPort())) {
-                            String[] steps = conversation.split(" ");
-                            for (int i = 0; i < steps.length; i += 2) {
-                                assertThat(
-                                                client.getInputStream()
-                                                        .readNBytes(steps[i].length() / 2))
-                                        .isEqualTo(HexFormat.of().parseHex(steps[i]));
-                                client.getOutputStream()
-                                        .write(HexFormat.of().parseHex(steps[i + 1]));
-                            }
-                            Thread.startVirtualThread(() -> copy(target, client));
-                            copy(client, target);
-                            return true;
-                        }
-                    });
+            var served = new FutureTask<>(() -> {
+                try (Socket client = proxy.accept();
+                        Socket target = new Socket(LOOPBACK, server.getAddress().getPort())) {
+                    String[] steps = conversation.split(" ");
+                    for (int i = 0; i < steps.length; i += 2) {
+                        assertThat(client.getInputStream().readNBytes(steps[i].length() / 2))
+                                .isEqualTo(HexFormat.of().parseHex(steps[i]));
+                        client.getOutputStream().write(HexFormat.of().parseHex(steps[i + 1]));
+                    }
+                    Thread.startVirtualThread(() -> copy(target, client));
+                    copy(client, target);
+                    return true;
+                }
+            });
             Thread.startVirtualThread(served);
             String url = "socks5://" + userInfo + "127.0.0.1:" + proxy.getLocalPort();
 
-            assertThat(
-                            send(
-                                            "http://" + host + ":81/echo",
-                                            ProxyEnvironment.of(Map.of("HTTP_PROXY", url)))
-                                    .body())
+            assertThat(send("http://" + host + ":81/echo", ProxyEnvironment.of(Map.of("HTTP_PROXY", url)))
+                            .body())
                     .startsWith("GET /echo " + host + ":81");
             assertThat(served.get()).isTrue();
         }
@@ -294,17 +246,13 @@ class HttpCheckTest {
     void redirectIsCriticalWhenRedirectsAreDisabled() throws Exception {
         String url = base + "/to/0";
 
-        assertThat(
-                        new HttpCheck(url, "", Map.of(), "", true)
-                                .run(Checks.context(VERIFY, Duration.ofSeconds(5), 4096)))
-                .isEqualTo(
-                        CheckResult.critical(
-                                "HTTP GET " + url + ": 302 Temporary Redirect Output: "));
+        assertThat(new HttpCheck(url, "", Map.of(), "", true).run(Checks.context(VERIFY, Duration.ofSeconds(5), 4096)))
+                .isEqualTo(CheckResult.critical("HTTP GET " + url + ": 302 Temporary Redirect Output: "));
     }
 
     /**
-     * URLs that Go accepts must work even if they are not strictly valid. For example, Fabio
-     * registers a check URL with brackets around an IPv4 address.
+     * URLs that Go accepts must work even if they are not strictly valid. For example, Fabio registers a check URL with
+     * brackets around an IPv4 address.
      */
     @ParameterizedTest
     @CsvSource(
@@ -319,28 +267,22 @@ class HttpCheckTest {
         String port;
         var request = new java.util.concurrent.CompletableFuture<String>();
         try (var raw = new ServerSocket(0, 10, LOOPBACK)) {
-            Thread.ofVirtual()
-                    .start(() -> {
-                        try (Socket socket = raw.accept()) {
-                            byte[] requestBytes = new byte[4096];
-                            int length = socket.getInputStream().read(requestBytes);
-                            request.complete(
-                                    new String(requestBytes, 0, length, StandardCharsets.UTF_8));
-                            socket.getOutputStream()
-                                    .write(
-                                            "HTTP/1.1 204 OK\r\n\r\n"
-                                                    .getBytes(StandardCharsets.US_ASCII));
-                        } catch (IOException e) {
-                            request.completeExceptionally(e);
-                        }
-                    });
+            Thread.ofVirtual().start(() -> {
+                try (Socket socket = raw.accept()) {
+                    byte[] requestBytes = new byte[4096];
+                    int length = socket.getInputStream().read(requestBytes);
+                    request.complete(new String(requestBytes, 0, length, StandardCharsets.UTF_8));
+                    socket.getOutputStream().write("HTTP/1.1 204 OK\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+                } catch (IOException e) {
+                    request.completeExceptionally(e);
+                }
+            });
             port = String.valueOf(raw.getLocalPort());
 
             assertThat(get(url.replace("PORT", port)).status()).isEqualTo(PASSING);
         }
         String[] line = sent.replace("PORT", port).split(" ");
-        assertThat(request.get().split("\r\n"))
-                .startsWith(line[0] + " " + line[1] + " HTTP/1.1", "Host: " + line[2]);
+        assertThat(request.get().split("\r\n")).startsWith(line[0] + " " + line[1] + " HTTP/1.1", "Host: " + line[2]);
     }
 
     @ParameterizedTest
@@ -363,24 +305,22 @@ class HttpCheckTest {
         assertThat(check(base + "/to/0", "POST", Map.of(), "q").run(CONTEXT).output())
                 .contains("Output: GET /echo")
                 .doesNotEndWith("q");
-        assertThat(check(base + "/to/0?same", "POST", Map.of(), "q").run(CONTEXT).output())
+        assertThat(check(base + "/to/0?same", "POST", Map.of(), "q")
+                        .run(CONTEXT)
+                        .output())
                 .contains("Output: POST /echo")
                 .endsWith("q");
     }
 
     @Test
     void redirectToUnsupportedSchemeIsCritical() throws Exception {
-        server.createContext(
-                "/file",
-                exchange -> {
-                    exchange.getResponseHeaders().add("Location", "file:///etc/passwd");
-                    respond(exchange, 302, "");
-                });
+        server.createContext("/file", exchange -> {
+            exchange.getResponseHeaders().add("Location", "file:///etc/passwd");
+            respond(exchange, 302, "");
+        });
 
         assertThat(get(base + "/file"))
-                .isEqualTo(
-                        CheckResult.critical(
-                                "Get \"" + base + "/file\": unsupported protocol scheme \"file\""));
+                .isEqualTo(CheckResult.critical("Get \"" + base + "/file\": unsupported protocol scheme \"file\""));
     }
 
     @Test
@@ -397,13 +337,8 @@ class HttpCheckTest {
         String url = "http://127.0.0.1:" + port + "/";
 
         assertThat(get(url))
-                .isEqualTo(
-                        CheckResult.critical(
-                                "Get \""
-                                        + url
-                                        + "\": dial tcp 127.0.0.1:"
-                                        + port
-                                        + ": connect: connection refused"));
+                .isEqualTo(CheckResult.critical(
+                        "Get \"" + url + "\": dial tcp 127.0.0.1:" + port + ": connect: connection refused"));
     }
 
     @Test
@@ -411,22 +346,18 @@ class HttpCheckTest {
         try (var silent = new ServerSocket(0, 10, LOOPBACK)) {
             String url = "http://127.0.0.1:" + silent.getLocalPort() + "/";
 
-            CheckResult result =
-                    new HttpCheck(url, "", Map.of(), "", false)
-                            .run(Checks.context(VERIFY, Duration.ofMillis(300), 4096));
+            CheckResult result = new HttpCheck(url, "", Map.of(), "", false)
+                    .run(Checks.context(VERIFY, Duration.ofMillis(300), 4096));
 
             assertThat(result)
-                    .isEqualTo(
-                            CheckResult.critical(
-                                    "Get \""
-                                            + url
-                                            + "\": context deadline exceeded (Client.Timeout exceeded while awaiting headers)"));
+                    .isEqualTo(CheckResult.critical("Get \""
+                            + url
+                            + "\": context deadline exceeded (Client.Timeout exceeded while awaiting headers)"));
         }
     }
 
     /**
-     * The check must return a result even if the response body never ends, as with a camera stream
-     * or an event stream.
+     * The check must return a result even if the response body never ends, as with a camera stream or an event stream.
      */
     @Test
     void usesStatusWhenBodyNeverEnds() {
@@ -439,33 +370,25 @@ class HttpCheckTest {
             Thread.ofVirtual().start(() -> drip(drip));
             long startNanos = System.nanoTime();
 
-            CheckResult result =
-                    new HttpCheck(
-                                    "http://127.0.0.1:" + drip.getLocalPort() + "/",
-                                    "",
-                                    Map.of(),
-                                    "",
-                                    false)
-                            .run(Checks.context(VERIFY, Duration.ofMillis(500), 4096));
+            CheckResult result = new HttpCheck("http://127.0.0.1:" + drip.getLocalPort() + "/", "", Map.of(), "", false)
+                    .run(Checks.context(VERIFY, Duration.ofMillis(500), 4096));
 
             assertThat(result.status()).isEqualTo(PASSING);
             assertThat(result.output()).contains("200 OK Output: xx");
-            assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
-                    .isLessThan(Duration.ofSeconds(3));
+            assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isLessThan(Duration.ofSeconds(3));
         }
     }
 
     @Test
     void timesOutWhenServerDoesNotRead() throws Exception {
         try (var server = new ServerSocket(0, 10, LOOPBACK)) {
-            CheckResult result =
-                    new HttpCheck(
-                                    "http://127.0.0.1:" + server.getLocalPort() + "/",
-                                    "PUT",
-                                    Map.of(),
-                                    "x".repeat(32 << 20),
-                                    false)
-                            .run(Checks.context(VERIFY, Duration.ofMillis(500), 4096));
+            CheckResult result = new HttpCheck(
+                            "http://127.0.0.1:" + server.getLocalPort() + "/",
+                            "PUT",
+                            Map.of(),
+                            "x".repeat(32 << 20),
+                            false)
+                    .run(Checks.context(VERIFY, Duration.ofMillis(500), 4096));
 
             assertThat(result.output()).contains("context deadline exceeded");
         }
@@ -500,21 +423,20 @@ class HttpCheckTest {
             })
     void handlesUnusualAndMalformedResponses(String response, String end) throws Exception {
         try (var raw = new ServerSocket(0, 10, LOOPBACK)) {
-            Thread.ofVirtual()
-                    .start(() -> {
-                        try (Socket socket = raw.accept()) {
-                            assertThat(socket.getInputStream().read(new byte[4096])).isPositive();
-                            socket.getOutputStream()
-                                    .write(
-                                            response.replace("\\r", "\r")
-                                                    .replace("\\n", "\n")
-                                                    .getBytes(StandardCharsets.ISO_8859_1));
-                        } catch (IOException e) {
-                            throw new java.io.UncheckedIOException(e);
-                        }
-                    });
+            Thread.ofVirtual().start(() -> {
+                try (Socket socket = raw.accept()) {
+                    assertThat(socket.getInputStream().read(new byte[4096])).isPositive();
+                    socket.getOutputStream()
+                            .write(response.replace("\\r", "\r")
+                                    .replace("\\n", "\n")
+                                    .getBytes(StandardCharsets.ISO_8859_1));
+                } catch (IOException e) {
+                    throw new java.io.UncheckedIOException(e);
+                }
+            });
 
-            assertThat(get("http://127.0.0.1:" + raw.getLocalPort() + "/").output()).endsWith(end);
+            assertThat(get("http://127.0.0.1:" + raw.getLocalPort() + "/").output())
+                    .endsWith(end);
         }
     }
 
@@ -522,9 +444,7 @@ class HttpCheckTest {
     void passesWithManyLongTrailers() throws Exception {
         String trailers = ("Server-Timing: " + "x".repeat(500) + "\r\n").repeat(20);
         handlesUnusualAndMalformedResponses(
-                "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n"
-                        + trailers
-                        + "\r\n",
+                "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n" + trailers + "\r\n",
                 "200 OK Output: ok");
     }
 
@@ -533,13 +453,15 @@ class HttpCheckTest {
         String url = base + "/echo";
 
         assertThat(check(url, "GET", Map.of("X", List.of("a\r\nX: b")), "").run(CONTEXT))
-                .isEqualTo(
-                        CheckResult.critical(
-                                "Get \"%s\": net/http: invalid header field value for \"X\""
-                                        .formatted(url)));
-        assertThat(check(url, "SET a b\r\nFLUSHALL\r\nGET", Map.of(), "").run(CONTEXT).output())
+                .isEqualTo(CheckResult.critical(
+                        "Get \"%s\": net/http: invalid header field value for \"X\"".formatted(url)));
+        assertThat(check(url, "SET a b\r\nFLUSHALL\r\nGET", Map.of(), "")
+                        .run(CONTEXT)
+                        .output())
                 .endsWith("net/http: invalid method \"SET a b??FLUSHALL??GET\"");
-        assertThat(check(url, "GET", Map.of("X", List.of(" a\n")), "").run(CONTEXT).output())
+        assertThat(check(url, "GET", Map.of("X", List.of(" a\n")), "")
+                        .run(CONTEXT)
+                        .output())
                 .as("surrounding whitespace, such as a file's final newline, is trimmed")
                 .contains("[a]");
     }
@@ -566,17 +488,15 @@ class HttpCheckTest {
             String url = "https://127.0.0.1:" + tls.getAddress().getPort() + "/";
 
             assertThat(get(url).status()).isEqualTo(CRITICAL);
-            assertThat(
-                            new HttpCheck(url, "", Map.of(), "", false)
-                                    .run(Checks.context(SKIP_VERIFY, Duration.ofSeconds(5), 4096)))
+            assertThat(new HttpCheck(url, "", Map.of(), "", false)
+                            .run(Checks.context(SKIP_VERIFY, Duration.ofSeconds(5), 4096)))
                     .isEqualTo(CheckResult.passing("HTTP GET " + url + ": 200 OK Output: secret"));
         } finally {
             tls.stop(0);
         }
     }
 
-    private static OutboundRequest.Response send(String url, ProxyEnvironment proxies)
-            throws Exception {
+    private static OutboundRequest.Response send(String url, ProxyEnvironment proxies) throws Exception {
         return new OutboundRequest(
                         GoUrl.parse(url),
                         "GET",
@@ -592,24 +512,20 @@ class HttpCheckTest {
     void sendsAbsoluteUrlAndCredentialsToProxy() throws Exception {
         server.createContext(
                 "/proxied",
-                exchange ->
-                        respond(
-                                exchange,
-                                200,
-                                exchange.getRequestURI()
-                                        + " "
-                                        + exchange.getRequestHeaders().getFirst("Host")
-                                        + " "
-                                        + exchange.getRequestHeaders()
-                                                .getFirst("Proxy-Authorization")));
+                exchange -> respond(
+                        exchange,
+                        200,
+                        exchange.getRequestURI()
+                                + " "
+                                + exchange.getRequestHeaders().getFirst("Host")
+                                + " "
+                                + exchange.getRequestHeaders().getFirst("Proxy-Authorization")));
         var proxies = ProxyEnvironment.of(Map.of("http_proxy", base.replace("//", "//u:p@")));
         assertThat(send("http://far.example:81/proxied?a", proxies).body())
                 .isEqualTo("http://far.example:81/proxied?a far.example:81 Basic dTpw");
     }
 
-    /**
-     * The proxy sees the server's name in the CONNECT request, and only encrypted data after that.
-     */
+    /** The proxy sees the server's name in the CONNECT request, and only encrypted data after that. */
     @Test
     @Tag("verify")
     void tunnelsHttpsThroughProxy(@TempDir Path dir) throws Exception {
@@ -624,11 +540,7 @@ class HttpCheckTest {
                         Socket upstream = new Socket(LOOPBACK, tls.getAddress().getPort())) {
                     byte[] requestBytes = new byte[1000];
                     connectRequest.complete(
-                            new String(
-                                    requestBytes,
-                                    0,
-                                    client.getInputStream().read(requestBytes),
-                                    UTF_8));
+                            new String(requestBytes, 0, client.getInputStream().read(requestBytes), UTF_8));
                     client.getOutputStream().write("HTTP/1.1 200 OK\r\n\r\n".getBytes(UTF_8));
                     Thread.startVirtualThread(() -> copy(upstream, client));
                     copy(client, upstream);
@@ -636,8 +548,7 @@ class HttpCheckTest {
                     connectRequest.completeExceptionally(e);
                 }
             });
-            var proxies =
-                    ProxyEnvironment.of(Map.of("https_proxy", "127.0.0.1:" + proxy.getLocalPort()));
+            var proxies = ProxyEnvironment.of(Map.of("https_proxy", "127.0.0.1:" + proxy.getLocalPort()));
             assertThat(send("https://far.example/x", proxies).body()).isEqualTo("secret");
             assertThat(connectRequest.get())
                     .isEqualTo("CONNECT far.example:443 HTTP/1.1\r\nHost: far.example:443\r\n\r\n");
@@ -664,24 +575,23 @@ class HttpCheckTest {
 
     private static SSLContext generateSelfSigned(Path dir) throws Exception {
         Path store = dir.resolve("store.p12");
-        Process keytool =
-                new ProcessBuilder(
-                                Path.of(System.getProperty("java.home"), "bin", "keytool")
-                                        .toString(),
-                                "-J-XX:TieredStopAtLevel=1",
-                                "-genkeypair",
-                                "-keyalg",
-                                "EC",
-                                "-dname",
-                                "CN=test",
-                                "-ext",
-                                "san=dns:*.apps.test",
-                                "-storepass",
-                                "changeit",
-                                "-keystore",
-                                store.toString())
-                        .redirectErrorStream(true)
-                        .start();
+        Process keytool = new ProcessBuilder(
+                        Path.of(System.getProperty("java.home"), "bin", "keytool")
+                                .toString(),
+                        "-J-XX:TieredStopAtLevel=1",
+                        "-genkeypair",
+                        "-keyalg",
+                        "EC",
+                        "-dname",
+                        "CN=test",
+                        "-ext",
+                        "san=dns:*.apps.test",
+                        "-storepass",
+                        "changeit",
+                        "-keystore",
+                        store.toString())
+                .redirectErrorStream(true)
+                .start();
         assertThat(keytool.waitFor())
                 .as(new String(keytool.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
                 .isZero();
@@ -689,8 +599,7 @@ class HttpCheckTest {
         try (var in = Files.newInputStream(store)) {
             keys.load(in, "changeit".toCharArray());
         }
-        KeyManagerFactory managers =
-                KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+        KeyManagerFactory managers = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
         managers.init(keys, "changeit".toCharArray());
         SSLContext context = SSLContext.getInstance("TLS");
         context.init(managers.getKeyManagers(), null, null);
@@ -701,8 +610,7 @@ class HttpCheckTest {
         return check(url, "", Map.of(), "").run(CONTEXT);
     }
 
-    private static HttpCheck check(
-            String url, String method, Map<String, List<String>> header, String body) {
+    private static HttpCheck check(String url, String method, Map<String, List<String>> header, String body) {
         return new HttpCheck(url, method, header, body, false);
     }
 

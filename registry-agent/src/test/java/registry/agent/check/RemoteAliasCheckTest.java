@@ -36,19 +36,13 @@ class RemoteAliasCheckTest {
     @Test
     void mirrorsServiceOnAnotherNode() throws Exception {
         CheckScheduler.Job job =
-                scheduler.start(
-                        Checks.alias("al", "n2", "web"),
-                        () -> CRITICAL,
-                        false,
-                        servers,
-                        results::add);
+                scheduler.start(Checks.alias("al", "n2", "web"), () -> CRITICAL, false, servers, results::add);
         try {
             assertThat(results.poll(WAKEUP_SECONDS, SECONDS))
                     .isEqualTo(CheckResult.critical("Service web could not be found on node n2"));
 
             servers.registerExternally("n2", web());
-            assertThat(results.poll(WAKEUP_SECONDS, SECONDS))
-                    .isEqualTo(CheckResult.passing("No checks found."));
+            assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.passing("No checks found."));
 
             servers.registerExternally("n2", web(), check("critical"));
             assertThat(results.poll(WAKEUP_SECONDS, SECONDS))
@@ -61,37 +55,32 @@ class RemoteAliasCheckTest {
     @Test
     void readsFromAnyServerWhileThereIsNoLeader() throws Exception {
         servers.registerExternally("n2", web(), check("passing"));
-        ServerClient withoutLeader =
-                request -> {
-                    if (!request.allowsStale()) {
-                        throw ApiException.noLeader();
-                    }
-                    return servers.call(request);
-                };
+        ServerClient withoutLeader = request -> {
+            if (!request.allowsStale()) {
+                throw ApiException.noLeader();
+            }
+            return servers.call(request);
+        };
 
-        assertThat(new RemoteAliasCheck().run(context(withoutLeader)).status())
-                .isEqualTo(PASSING);
+        assertThat(new RemoteAliasCheck().run(context(withoutLeader)).status()).isEqualTo(PASSING);
     }
 
     @ParameterizedTest
     @CsvSource({"new, passing", "old, critical"})
-    void failsForADeletedTokenOnlyIfItWasNotReplaced(String nextToken, String status)
-            throws Exception {
+    void failsForADeletedTokenOnlyIfItWasNotReplaced(String nextToken, String status) throws Exception {
         servers.registerExternally("n2", web(), check("passing"));
         var token = new AtomicReference<>("old");
         var isDeleted = new AtomicBoolean();
-        ServerClient rotating =
-                request -> {
-                    if (request.minIndex() != 0) {
-                        token.set(nextToken);
-                        isDeleted.set(true);
-                    }
-                    if (isDeleted.get() && request.token().equals("old")) {
-                        throw new ApiException(
-                                ApiException.Kind.FORBIDDEN, ErrorTexts.ACL_NOT_FOUND);
-                    }
-                    return servers.call(request);
-                };
+        ServerClient rotating = request -> {
+            if (request.minIndex() != 0) {
+                token.set(nextToken);
+                isDeleted.set(true);
+            }
+            if (isDeleted.get() && request.token().equals("old")) {
+                throw new ApiException(ApiException.Kind.FORBIDDEN, ErrorTexts.ACL_NOT_FOUND);
+            }
+            return servers.call(request);
+        };
         Check.Context context = context(new AgentTokenClient(rotating, token::get));
         var alias = new RemoteAliasCheck();
         assertThat(alias.run(context).status()).isEqualTo(PASSING);
@@ -101,12 +90,11 @@ class RemoteAliasCheckTest {
 
     @Test
     void seesTheChecksOfAServiceThatIsRegisteredBetweenItsQueries() throws Exception {
-        ServerClient registering =
-                request -> {
-                    ApiResponse response = servers.call(request);
-                    servers.registerExternally("n2", web(), check("critical"));
-                    return response;
-                };
+        ServerClient registering = request -> {
+            ApiResponse response = servers.call(request);
+            servers.registerExternally("n2", web(), check("critical"));
+            return response;
+        };
 
         assertThat(new RemoteAliasCheck().run(context(registering)).status()).isEqualTo(CRITICAL);
     }
@@ -119,13 +107,12 @@ class RemoteAliasCheckTest {
             servers.registerExternally("n2", web(), check("passing"));
         }
         List<Duration> waits = new ArrayList<>();
-        ServerClient timingOut =
-                request -> {
-                    if (request.minIndex() != 0) {
-                        waits.add(request.maxWait());
-                    }
-                    return servers.call(request.waiting(0, Duration.ZERO));
-                };
+        ServerClient timingOut = request -> {
+            if (request.minIndex() != 0) {
+                waits.add(request.maxWait());
+            }
+            return servers.call(request.waiting(0, Duration.ZERO));
+        };
         var alias = new RemoteAliasCheck();
 
         alias.run(context(timingOut));
@@ -140,12 +127,10 @@ class RemoteAliasCheckTest {
     void followsTheChecksIfTheIndexDoesNotRise(long index, long nextMinIndex) throws Exception {
         servers.registerExternally("n2", web(), check("passing"));
         List<Long> minIndexes = new ArrayList<>();
-        ServerClient notRising =
-                request -> {
-                    minIndexes.add(request.minIndex());
-                    return servers.call(request.waiting(0, Duration.ZERO))
-                            .withIndex(minIndexes.size() == 1 ? 7 : index);
-                };
+        ServerClient notRising = request -> {
+            minIndexes.add(request.minIndex());
+            return servers.call(request.waiting(0, Duration.ZERO)).withIndex(minIndexes.size() == 1 ? 7 : index);
+        };
         var alias = new RemoteAliasCheck();
         assertThat(alias.run(context(notRising)).status()).isEqualTo(PASSING);
 
@@ -158,8 +143,7 @@ class RemoteAliasCheckTest {
     }
 
     private static Check.Context context(ServerClient client) {
-        return new Check.Context(
-                Checks.alias("al", "n2", "web"), null, Duration.ZERO, 4096, client);
+        return new Check.Context(Checks.alias("al", "n2", "web"), null, Duration.ZERO, 4096, client);
     }
 
     private static NodeService web() {

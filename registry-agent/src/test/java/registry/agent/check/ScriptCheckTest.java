@@ -15,7 +15,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class ScriptCheckTest {
-    @TempDir Path dir;
+    @TempDir
+    Path dir;
 
     @ParameterizedTest
     @CsvSource({"0,passing", "1,warning", "2,critical", "127,critical"})
@@ -32,22 +33,18 @@ class ScriptCheckTest {
         "printf down >&2; exit 1, down",
         "printf %1s; exit 2, ' '"
     })
-    void reportsExitStatusOnlyForFailureWithoutOutput(String script, String output)
-            throws Exception {
+    void reportsExitStatusOnlyForFailureWithoutOutput(String script, String output) throws Exception {
         assertThat(sh(script).output()).isEqualTo(output);
     }
 
     @Test
     void capturesStdoutAndStderrInOrder() throws Exception {
-        assertThat(sh("echo one; echo two >&2; echo three"))
-                .isEqualTo(CheckResult.passing("one\ntwo\nthree\n"));
+        assertThat(sh("echo one; echo two >&2; echo three")).isEqualTo(CheckResult.passing("one\ntwo\nthree\n"));
     }
 
     @Test
     void keepsTailOfLongOutput() throws Exception {
-        var check =
-                ScriptCheck.run(
-                        List.of("sh", "-c", "printf 'ab%098dz' 0"), Duration.ofSeconds(5), 10);
+        var check = ScriptCheck.run(List.of("sh", "-c", "printf 'ab%098dz' 0"), Duration.ofSeconds(5), 10);
 
         assertThat(check.output()).isEqualTo("Captured 10 of 101 bytes\n...\n000000000z");
     }
@@ -55,19 +52,16 @@ class ScriptCheckTest {
     @Test
     void missingExecutableIsCritical() throws Exception {
         assertThat(script("/nonexistent"))
-                .isEqualTo(
-                        CheckResult.critical("fork/exec /nonexistent: no such file or directory"));
+                .isEqualTo(CheckResult.critical("fork/exec /nonexistent: no such file or directory"));
         assertThat(script("no-such-program-at-all").output())
                 .isEqualTo("exec: \"no-such-program-at-all\": executable file not found in $PATH");
     }
 
     @Test
     void nonExecutableFileIsCritical() throws Exception {
-        Path file =
-                Files.createFile(
-                        dir.resolve("check"),
-                        PosixFilePermissions.asFileAttribute(
-                                PosixFilePermissions.fromString("rw-------")));
+        Path file = Files.createFile(
+                dir.resolve("check"),
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
 
         assertThat(script(file.toString()))
                 .isEqualTo(CheckResult.critical("fork/exec " + file + ": permission denied"));
@@ -82,14 +76,13 @@ class ScriptCheckTest {
     void hungScriptIsKilledWithItsChildren() throws Exception {
         Path pids = dir.resolve("pids");
         // The script records three PIDs: an orphaned process, a direct child, and itself.
-        String script =
-                "(sleep 600 & echo $! >>"
-                        + pids
-                        + "); sleep 600 & echo $! >>"
-                        + pids
-                        + "; echo $$ >>"
-                        + pids
-                        + "; echo waiting; wait";
+        String script = "(sleep 600 & echo $! >>"
+                + pids
+                + "); sleep 600 & echo $! >>"
+                + pids
+                + "; echo $$ >>"
+                + pids
+                + "; echo waiting; wait";
         List<String> command = List.of("/bin/sh", "-c", script);
         var timedOut = CheckResult.critical("Timed out (1s) running check\n\nwaiting\n");
 
@@ -110,20 +103,20 @@ class ScriptCheckTest {
     @Test
     void stoppedCheckKillsItsScript() throws Exception {
         Path pids = dir.resolve("pids");
-        Thread running =
-                Thread.ofVirtual()
-                        .start(() -> {
-                            try {
-                                sh("echo $$ >" + pids + "; sleep 600");
-                            } catch (InterruptedException e) {
-                                Thread.currentThread().interrupt();
-                            }
-                        });
+        Thread running = Thread.ofVirtual().start(() -> {
+            try {
+                sh("echo $$ >" + pids + "; sleep 600");
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        });
         await().until(() -> Files.exists(pids) && Files.size(pids) > 1);
 
         running.interrupt();
 
-        awaitWakeUp().until(() -> !running.isAlive() && !isAlive(Files.readString(pids).strip()));
+        awaitWakeUp()
+                .until(() ->
+                        !running.isAlive() && !isAlive(Files.readString(pids).strip()));
     }
 
     private static boolean isAlive(String pid) {

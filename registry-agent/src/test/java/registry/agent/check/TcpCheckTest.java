@@ -45,8 +45,7 @@ class TcpCheckTest {
         try (var server = new ServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
             String address = "127.0.0.1:" + server.getLocalPort();
 
-            assertThat(check(address))
-                    .isEqualTo(CheckResult.passing("TCP connect " + address + ": Success"));
+            assertThat(check(address)).isEqualTo(CheckResult.passing("TCP connect " + address + ": Success"));
             assertThat(check("localhost:" + server.getLocalPort()).status()).isEqualTo(PASSING);
         }
     }
@@ -56,82 +55,57 @@ class TcpCheckTest {
         int port = HttpCheckTest.freePort();
 
         assertThat(check("127.0.0.1:" + port))
-                .isEqualTo(
-                        CheckResult.critical(
-                                "dial tcp 127.0.0.1:" + port + ": connect: connection refused"));
+                .isEqualTo(CheckResult.critical("dial tcp 127.0.0.1:" + port + ": connect: connection refused"));
         assertThat(check("no-such-host.invalid:80"))
-                .isEqualTo(
-                        CheckResult.critical(
-                                "dial tcp: lookup no-such-host.invalid: no such host"));
+                .isEqualTo(CheckResult.critical("dial tcp: lookup no-such-host.invalid: no such host"));
         assertThat(check("127.0.0.1"))
-                .isEqualTo(
-                        CheckResult.critical(
-                                "dial tcp: address 127.0.0.1: missing port in address"));
-        assertThat(check("127.0.0.1:x"))
-                .isEqualTo(CheckResult.critical("dial tcp: lookup tcp/x: unknown port"));
+                .isEqualTo(CheckResult.critical("dial tcp: address 127.0.0.1: missing port in address"));
+        assertThat(check("127.0.0.1:x")).isEqualTo(CheckResult.critical("dial tcp: lookup tcp/x: unknown port"));
     }
 
     @Test
     void resolvesNamedPortsAndRejectsInvalidPort() throws Exception {
         assertThat(HostPort.parse("10.0.0.1:http", -1)).isEqualTo(new HostPort("10.0.0.1", 80));
         assertThat(HostPort.parse("[::1]:domain", "udp", -1)).isEqualTo(new HostPort("::1", 53));
-        assertThat(check("127.0.0.1:70000"))
-                .isEqualTo(CheckResult.critical("dial tcp: address 70000: invalid port"));
+        assertThat(check("127.0.0.1:70000")).isEqualTo(CheckResult.critical("dial tcp: address 70000: invalid port"));
     }
 
     @Test
     void abbreviatesIpv6AddressInOutput() throws Exception {
         int port = HttpCheckTest.freePort();
-        assertThat(check("[0:0:0:0:0:0:0:1]:" + port).output())
-                .startsWith("dial tcp [::1]:" + port);
+        assertThat(check("[0:0:0:0:0:0:0:1]:" + port).output()).startsWith("dial tcp [::1]:" + port);
     }
 
-    /**
-     * The check must send the server name with SNI, so that a server with several certificates can
-     * select one.
-     */
+    /** The check must send the server name with SNI, so that a server with several certificates can select one. */
     @Test
     @Tag("verify")
     void sendsConfiguredServerNameInTlsHandshake(@TempDir Path dir) throws Exception {
         var factory = HttpCheckTest.selfSigned(dir).getServerSocketFactory();
-        try (var server =
-                (SSLServerSocket)
-                        factory.createServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
+        try (var server = (SSLServerSocket) factory.createServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
             var requestedNames = new LinkedBlockingQueue<String>();
-            Thread.ofVirtual()
-                    .start(() -> {
-                        while (!server.isClosed()) {
-                            try (var socket = (SSLSocket) server.accept()) {
-                                socket.startHandshake();
-                                requestedNames.add(
-                                        ((ExtendedSSLSession) socket.getSession())
-                                                .getRequestedServerNames()
-                                                .toString());
-                            } catch (IOException e) {
-                                requestedNames.add(e.toString());
-                            }
-                        }
-                    });
+            Thread.ofVirtual().start(() -> {
+                while (!server.isClosed()) {
+                    try (var socket = (SSLSocket) server.accept()) {
+                        socket.startHandshake();
+                        requestedNames.add(((ExtendedSSLSession) socket.getSession())
+                                .getRequestedServerNames()
+                                .toString());
+                    } catch (IOException e) {
+                        requestedNames.add(e.toString());
+                    }
+                }
+            });
             String address = "127.0.0.1:" + server.getLocalPort();
             var check = new TcpCheck(address, true);
 
-            assertThat(
-                            check.run(
-                                    Checks.context(
-                                            new OutboundTls.Options(ClientTls.INSECURE, "db"),
-                                            Duration.ofSeconds(10),
-                                            4096)))
+            assertThat(check.run(Checks.context(
+                            new OutboundTls.Options(ClientTls.INSECURE, "db"), Duration.ofSeconds(10), 4096)))
                     .isEqualTo(CheckResult.passing("TCP+TLS connect " + address + ": Success"));
             assertThat(requestedNames.poll(WAIT_SECONDS, TimeUnit.SECONDS)).contains("value=db");
             check = new TcpCheck(address, true);
-            assertThat(
-                            check.run(
-                                            Checks.context(
-                                                    new OutboundTls.Options(
-                                                            ClientTls.DEFAULT, "db"),
-                                                    Duration.ofSeconds(10),
-                                                    4096))
-                                    .status())
+            assertThat(check.run(Checks.context(
+                                    new OutboundTls.Options(ClientTls.DEFAULT, "db"), Duration.ofSeconds(10), 4096))
+                            .status())
                     .isEqualTo(CRITICAL);
         }
     }
@@ -142,22 +116,20 @@ class TcpCheckTest {
         // A JDK TLS server would reject these server names. The test therefore reads the
         // ClientHello message from a plain socket.
         try (var server = new ServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
-            var hello =
-                    new FutureTask<>(() -> {
-                        try (Socket socket = server.accept()) {
-                            var in = new DataInputStream(socket.getInputStream());
-                            in.skipNBytes(3);
-                            return new String(in.readNBytes(in.readUnsignedShort()), ISO_8859_1);
-                        }
-                    });
+            var hello = new FutureTask<>(() -> {
+                try (Socket socket = server.accept()) {
+                    var in = new DataInputStream(socket.getInputStream());
+                    in.skipNBytes(3);
+                    return new String(in.readNBytes(in.readUnsignedShort()), ISO_8859_1);
+                }
+            });
             Thread.startVirtualThread(hello);
             var options = new OutboundTls.Options(ClientTls.INSECURE, name);
 
             new TcpCheck("127.0.0.1:" + server.getLocalPort(), true)
                     .run(Checks.context(options, Duration.ofSeconds(30), 4096));
 
-            assertThat(hello.get(WAIT_SECONDS, TimeUnit.SECONDS))
-                    .contains((char) sent.length() + sent);
+            assertThat(hello.get(WAIT_SECONDS, TimeUnit.SECONDS)).contains((char) sent.length() + sent);
         }
     }
 
@@ -175,18 +147,15 @@ class TcpCheckTest {
                 }
             });
             byte[] certificate = handshake(ClientTls.INSECURE, "any", server).getEncoded();
-            Path pem =
-                    Files.writeString(
-                            dir.resolve("ca.pem"),
-                            "-----BEGIN CERTIFICATE-----\n%s\n-----END CERTIFICATE-----\n"
-                                    .formatted(
-                                            Base64.getMimeEncoder().encodeToString(certificate)));
-            var trusting =
-                    new ClientTls(
-                            new TlsFiles(new TlsFile("ca_file", pem), null, null),
-                            true,
-                            "",
-                            new ClientTls.Options("ca", "cert", "key", "name"));
+            Path pem = Files.writeString(
+                    dir.resolve("ca.pem"),
+                    "-----BEGIN CERTIFICATE-----\n%s\n-----END CERTIFICATE-----\n"
+                            .formatted(Base64.getMimeEncoder().encodeToString(certificate)));
+            var trusting = new ClientTls(
+                    new TlsFiles(new TlsFile("ca_file", pem), null, null),
+                    true,
+                    "",
+                    new ClientTls.Options("ca", "cert", "key", "name"));
 
             for (String name : List.of("my_app.apps.test", "MY_APP.apps.test.", "web.apps.test")) {
                 assertThat(handshake(trusting, name, server)).as(name).isNotNull();
@@ -204,9 +173,7 @@ class TcpCheckTest {
     @CsvSource({"TLSv1.2", "TLSv1.3"})
     void neverResumesATlsSession(String protocol, @TempDir Path dir) throws Exception {
         var factory = HttpCheckTest.selfSigned(dir).getServerSocketFactory();
-        try (var server =
-                (SSLServerSocket)
-                        factory.createServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
+        try (var server = (SSLServerSocket) factory.createServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
             server.setEnabledProtocols(new String[] {protocol});
             Thread.startVirtualThread(() -> {
                 while (!server.isClosed()) {
@@ -236,8 +203,7 @@ class TcpCheckTest {
         }
     }
 
-    private static Certificate handshake(ClientTls tls, String name, ServerSocket server)
-            throws IOException {
+    private static Certificate handshake(ClientTls tls, String name, ServerSocket server) throws IOException {
         try (var plain = new Socket(server.getInetAddress(), server.getLocalPort());
                 SSLSocket socket = tls.wrap(plain, name)) {
             socket.startHandshake();
@@ -259,13 +225,11 @@ class TcpCheckTest {
             int port = open.getLocalPort();
             long deadline = System.nanoTime() + Duration.ofSeconds(30).toNanos();
 
-            try (Socket socket =
-                    TcpDialer.connect(List.of(dropping, refusing, accepting), port, deadline)) {
+            try (Socket socket = TcpDialer.connect(List.of(dropping, refusing, accepting), port, deadline)) {
                 assertThat(socket.getInetAddress()).isEqualTo(accepting);
                 assertThat(socket.isClosed()).isFalse();
             }
-            assertThatThrownBy(() ->
-                            TcpDialer.connect(List.of(dropping, refusing), port, System.nanoTime()))
+            assertThatThrownBy(() -> TcpDialer.connect(List.of(dropping, refusing), port, System.nanoTime()))
                     .hasMessageStartingWith("dial tcp 127.0.0.");
         }
     }
@@ -274,17 +238,11 @@ class TcpCheckTest {
     void udpCheckPassesUnlessPortIsUnreachable() throws Exception {
         try (var open = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
             String address = "127.0.0.1:" + open.getLocalPort();
-            assertThat(
-                            new UdpCheck(address)
-                                    .run(Checks.context(null, Duration.ofMillis(100), 4096)))
+            assertThat(new UdpCheck(address).run(Checks.context(null, Duration.ofMillis(100), 4096)))
                     .isEqualTo(CheckResult.passing("UDP connect " + address + ": Success"));
             open.close();
-            assertThat(
-                            new UdpCheck(address)
-                                    .run(Checks.context(null, Duration.ofSeconds(30), 4096)))
-                    .isEqualTo(
-                            CheckResult.critical(
-                                    "read udp " + address + ": read: connection refused"));
+            assertThat(new UdpCheck(address).run(Checks.context(null, Duration.ofSeconds(30), 4096)))
+                    .isEqualTo(CheckResult.critical("read udp " + address + ": read: connection refused"));
         }
     }
 

@@ -10,8 +10,7 @@ import registry.common.task.VirtualClock;
 class TtlCheckTest {
     private final VirtualClock clock = new VirtualClock();
     private final AtomicInteger expired = new AtomicInteger();
-    private final TtlCheck check =
-            new TtlCheck(Duration.ofSeconds(10), clock, expired::incrementAndGet);
+    private final TtlCheck check = new TtlCheck(Duration.ofSeconds(10), clock, expired::incrementAndGet);
 
     @Test
     void expiresOnceWhenNotUpdated() {

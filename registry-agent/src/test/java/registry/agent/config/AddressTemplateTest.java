@@ -12,19 +12,18 @@ import registry.agent.config.HostDefaults.HostAddress;
 
 class AddressTemplateTest {
     /** A cloud host with a container bridge, two private networks and a public interface. */
-    private static final HostDefaults HOST =
-            new HostDefaults(
-                    "here",
-                    List.of(
-                            Sources.address("lo", "127.0.0.1/8"),
-                            Sources.address("lo", "::1/128"),
-                            Sources.address("docker0", "172.17.0.1/16"),
-                            Sources.address("eth1", "192.168.7.3/24"),
-                            Sources.address("eth0", "10.1.2.3/20"),
-                            Sources.address("eth0", "fe80::5/64"),
-                            Sources.address("eth0", "fd00::5/64"),
-                            Sources.address("eth2", "203.0.114.9/24"),
-                            Sources.address("eth2", "2a00::9/64")));
+    private static final HostDefaults HOST = new HostDefaults(
+            "here",
+            List.of(
+                    Sources.address("lo", "127.0.0.1/8"),
+                    Sources.address("lo", "::1/128"),
+                    Sources.address("docker0", "172.17.0.1/16"),
+                    Sources.address("eth1", "192.168.7.3/24"),
+                    Sources.address("eth0", "10.1.2.3/20"),
+                    Sources.address("eth0", "fe80::5/64"),
+                    Sources.address("eth0", "fd00::5/64"),
+                    Sources.address("eth2", "203.0.114.9/24"),
+                    Sources.address("eth2", "2a00::9/64")));
 
     @ParameterizedTest
     @CsvSource(
@@ -50,8 +49,7 @@ class AddressTemplateTest {
                 "{{ GetAllInterfaces | include \"type\" \"IPv4\" | unique \"name\" | sort \"size,-name\" | join \"name\" \",\" }} = lo,docker0,eth0,eth2,eth1",
                 "10.0.0.1 = 10.0.0.1"
             })
-    void expandsTemplatesFromDocumentationAndCloudImages(String template, String expected)
-            throws ConfigException {
+    void expandsTemplatesFromDocumentationAndCloudImages(String template, String expected) throws ConfigException {
         assertThat(AddressTemplate.expand("k", template, HOST)).isEqualTo(expected);
     }
 

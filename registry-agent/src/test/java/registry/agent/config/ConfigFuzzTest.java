@@ -19,33 +19,33 @@ import registry.agent.config.ValueType.SectionMap;
 import registry.agent.config.ValueType.Sections;
 
 /**
- * Fuzz tests for the configuration loader. Every input must either load or fail with a {@code
- * ConfigException} that has a message.
+ * Fuzz tests for the configuration loader. Every input must either load or fail with a {@code ConfigException} that has
+ * a message.
  */
 class ConfigFuzzTest {
     private static final int FILES_PER_SEED = 800;
-    private static final List<String> STRINGS =
-            List.of(
-                    "",
-                    "x",
-                    "10s",
-                    "0",
-                    "-1s",
-                    "127.0.0.1",
-                    "::",
-                    "http://x",
-                    "a\u0000b",
-                    "service",
-                    "passing",
-                    "{{x}}",
-                    "{{ GetPrivateIP }}",
-                    "[::1]",
-                    "unix:///x",
-                    "provider=aws",
-                    "é\n",
-                    "1e9h");
+    private static final List<String> STRINGS = List.of(
+            "",
+            "x",
+            "10s",
+            "0",
+            "-1s",
+            "127.0.0.1",
+            "::",
+            "http://x",
+            "a\u0000b",
+            "service",
+            "passing",
+            "{{x}}",
+            "{{ GetPrivateIP }}",
+            "[::1]",
+            "unix:///x",
+            "provider=aws",
+            "é\n",
+            "1e9h");
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @Test
     @Tag("verify")
@@ -92,9 +92,7 @@ class ConfigFuzzTest {
             try {
                 SourceReader.parse("f.json", bytes);
             } catch (ConfigException e) {
-                assertThat(e.getMessage())
-                        .as("seed %d", seed)
-                        .startsWith("failed to parse f.json: ");
+                assertThat(e.getMessage()).as("seed %d", seed).startsWith("failed to parse f.json: ");
             } catch (RuntimeException e) {
                 fail("seed " + seed + ": " + new String(bytes, StandardCharsets.ISO_8859_1), e);
             }
@@ -109,21 +107,19 @@ class ConfigFuzzTest {
         return switch (valueType) {
             case Section section -> section(random, section, depth);
             case Sections sections -> list(random, sections.of(), depth);
-            case SectionMap map ->
-                    json.objectNode().set("lan_ipv4", value(random, map.of(), depth + 1));
+            case SectionMap map -> json.objectNode().set("lan_ipv4", value(random, map.of(), depth + 1));
             case ValueType.Scalar scalar ->
-                    switch (scalar) {
-                        case TEXT -> text(random);
-                        case BOOL -> json.booleanNode(random.nextInt(4) == 0);
-                        case INT, PORT, SERVICE_PORT, NUMBER ->
-                                json.numberNode(random.nextInt(100) - 1);
-                        case DURATION -> json.textNode(random.nextInt(100) + "h");
-                        case TEXTS -> json.arrayNode().add(text(random));
-                        case TEXT_MAP -> json.objectNode().set("k", text(random));
-                        case TEXTS_MAP ->
-                                json.objectNode().set("k", json.arrayNode().add(text(random)));
-                        case ANY -> arbitraryValue(random, depth);
-                    };
+                switch (scalar) {
+                    case TEXT -> text(random);
+                    case BOOL -> json.booleanNode(random.nextInt(4) == 0);
+                    case INT, PORT, SERVICE_PORT, NUMBER -> json.numberNode(random.nextInt(100) - 1);
+                    case DURATION -> json.textNode(random.nextInt(100) + "h");
+                    case TEXTS -> json.arrayNode().add(text(random));
+                    case TEXT_MAP -> json.objectNode().set("k", text(random));
+                    case TEXTS_MAP ->
+                        json.objectNode().set("k", json.arrayNode().add(text(random)));
+                    case ANY -> arbitraryValue(random, depth);
+                };
         };
     }
 
@@ -157,15 +153,11 @@ class ConfigFuzzTest {
             case 2 -> json.booleanNode(true);
             case 3 -> json.numberNode(-70000);
             case 4 -> text(random);
-            case 5 ->
-                    json.arrayNode()
-                            .add(arbitraryValue(random, depth + 1))
-                            .add(arbitraryValue(random, depth + 1));
+            case 5 -> json.arrayNode().add(arbitraryValue(random, depth + 1)).add(arbitraryValue(random, depth + 1));
             case 6 -> {
                 ObjectNode watch = json.objectNode();
                 watch.set(
-                        List.of("type", "key", "args", "handler_type", "tag")
-                                .get(random.nextInt(5)),
+                        List.of("type", "key", "args", "handler_type", "tag").get(random.nextInt(5)),
                         arbitraryValue(random, depth + 1));
                 yield json.arrayNode().add(watch.put("type", "services"));
             }

@@ -30,7 +30,9 @@ import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 
 class ConfigLoaderTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private Sources sources;
 
     @BeforeEach
@@ -50,19 +52,10 @@ class ConfigLoaderTest {
         assertThat(config.addresses().bind()).isEqualTo("0.0.0.0");
         assertThat(config.addresses().advertise()).isEqualTo("10.0.0.7");
         assertThat(config.http().addresses()).containsExactly("127.0.0.1");
-        assertThat(config.ports())
-                .isEqualTo(new AgentConfig.Ports(8600, 8500, -1, 8301, 8302, 8300));
+        assertThat(config.ports()).isEqualTo(new AgentConfig.Ports(8600, 8500, -1, 8301, 8302, 8300));
         assertThat(config.addresses().tagged())
                 .containsExactlyInAnyOrderEntriesOf(
-                        Map.of(
-                                "lan",
-                                "10.0.0.7",
-                                "lan_ipv4",
-                                "10.0.0.7",
-                                "wan",
-                                "10.0.0.7",
-                                "wan_ipv4",
-                                "10.0.0.7"));
+                        Map.of("lan", "10.0.0.7", "lan_ipv4", "10.0.0.7", "wan", "10.0.0.7", "wan_ipv4", "10.0.0.7"));
         assertThat(config.process().leaveOnTerminate()).isTrue();
         assertThat(config.process().skipLeaveOnInterrupt()).isFalse();
         assertThat(config.checks().enableScripts()).isFalse();
@@ -79,7 +72,8 @@ class ConfigLoaderTest {
 
     @Test
     void serverDoesNotLeaveOnSignalsByDefault() throws ConfigException {
-        AgentConfig config = sources.flags("{\"server\": true, \"bootstrap_expect\": 1}").config();
+        AgentConfig config =
+                sources.flags("{\"server\": true, \"bootstrap_expect\": 1}").config();
         assertThat(config.process().leaveOnTerminate()).isFalse();
         assertThat(config.process().skipLeaveOnInterrupt()).isTrue();
         assertThat(config.server().bootstrapExpect()).isEqualTo(1);
@@ -101,9 +95,7 @@ class ConfigLoaderTest {
 
     @Test
     void mergesDirectoryFilesInByteOrderThenFlags() throws ConfigException {
-        sources.write(
-                        "d/10.json",
-                        "{\"node_name\": \"ten\", \"log_level\": \"warn\", \"datacenter\": \"a\"}")
+        sources.write("d/10.json", "{\"node_name\": \"ten\", \"log_level\": \"warn\", \"datacenter\": \"a\"}")
                 .write("d/9.json", "{\"node_name\": \"nine\", \"datacenter\": \"b\"}")
                 .write("d/B.json", "{\"datacenter\": \"upper\"}")
                 .write("d/a.json", "{\"datacenter\": \"lower\"}")
@@ -121,50 +113,38 @@ class ConfigLoaderTest {
         sources.file(
                         "a.json",
                         "{\"retry_join\": [\"a\"], \"node_meta\": {\"x\": \"1\", \"y\": \"1\"}, \"ports\": {\"http\": 1}}")
-                .file(
-                        "b.json",
-                        "{\"retry_join\": [\"b\"], \"node_meta\": {\"y\": \"2\"}, \"ports\": {\"dns\": 2}}")
+                .file("b.json", "{\"retry_join\": [\"b\"], \"node_meta\": {\"y\": \"2\"}, \"ports\": {\"dns\": 2}}")
                 .flags("{\"retry_join\": [\"c\"]}");
         AgentConfig config = sources.config();
         assertThat(config.gossip().retryJoin())
                 .as("addresses from flags come first")
                 .containsExactly("c", "a", "b");
-        assertThat(config.node().meta())
-                .containsExactlyInAnyOrderEntriesOf(Map.of("x", "1", "y", "2"));
+        assertThat(config.node().meta()).containsExactlyInAnyOrderEntriesOf(Map.of("x", "1", "y", "2"));
         assertThat(config.ports().http()).isEqualTo(1);
         assertThat(config.ports().dns()).isEqualTo(2);
     }
 
     @Test
     void collectsServicesAndChecksFromAllSources() throws ConfigException {
-        sources.file(
-                        "a.json",
-                        "{\"service\": {\"name\": \"a\"}, \"check\": {\"name\": \"ca\", \"ttl\": \"1m\"}}")
+        sources.file("a.json", "{\"service\": {\"name\": \"a\"}, \"check\": {\"name\": \"ca\", \"ttl\": \"1m\"}}")
                 .file(
                         "b.json",
                         "{\"service\": {\"name\": \"b\"}, \"services\": [{\"name\": \"c\"}, {\"name\": \"d\"}]}")
                 .file("c.json", "{\"checks\": [{\"name\": \"cb\", \"ttl\": \"1m\"}]}");
         AgentConfig.Definitions definitions = sources.config().definitions();
-        assertThat(definitions.services())
-                .extracting(ServiceDefinition::name)
-                .containsExactly("a", "b", "c", "d");
-        assertThat(definitions.checks())
-                .extracting(CheckDefinition::name)
-                .containsExactly("ca", "cb");
+        assertThat(definitions.services()).extracting(ServiceDefinition::name).containsExactly("a", "b", "c", "d");
+        assertThat(definitions.checks()).extracting(CheckDefinition::name).containsExactly("ca", "cb");
     }
 
     @Test
     void usesLastDefinitionOfDuplicateIdAndWarns() throws ConfigException {
         sources.file("a.json", "{\"service\": {\"name\": \"web\", \"port\": 1}}")
-                .file(
-                        "b.json",
-                        "{\"service\": {\"id\": \"WEB\", \"name\": \"other\", \"port\": 2}}");
+                .file("b.json", "{\"service\": {\"id\": \"WEB\", \"name\": \"other\", \"port\": 2}}");
         assertThat(sources.config().definitions().services())
                 .extracting(ServiceDefinition::port)
                 .containsExactly(2);
         assertThat(sources.warnings())
-                .containsExactly(
-                        "service \"WEB\" is defined in both a.json and b.json; the latter definition is used");
+                .containsExactly("service \"WEB\" is defined in both a.json and b.json; the latter definition is used");
         assertThat(sources.path("b.json").warnings())
                 .as("reading a file twice adds no warning")
                 .hasSize(1);
@@ -175,21 +155,17 @@ class ConfigLoaderTest {
         sources.file("a.json", "{\"node_name\": \"web-1\"}");
         assertThat(sources.warnings()).isEmpty();
         sources.file("b.json", "{\"node_name\": \"web 1\"}");
-        assertThat(sources.warnings())
-                .singleElement()
-                .asString()
-                .startsWith("node_name \"web 1\" is not a DNS label");
+        assertThat(sources.warnings()).singleElement().asString().startsWith("node_name \"web 1\" is not a DNS label");
     }
 
     @Test
     void skipsUnknownExtensionsWithConsulWarning() throws ConfigException {
         sources.write("d/30.txt", "no").path("d");
-        assertThat(
-                        new Sources(directory)
-                                .write("e/ca.pem", "x")
-                                .write("e/consul.env", "x")
-                                .path("e")
-                                .warnings())
+        assertThat(new Sources(directory)
+                        .write("e/ca.pem", "x")
+                        .write("e/consul.env", "x")
+                        .path("e")
+                        .warnings())
                 .containsExactly(
                         "skipping files e/ca.pem, e/consul.env, extension must be .hcl or .json, or config format must be set");
         assertThat(sources.warnings())
@@ -199,21 +175,18 @@ class ConfigLoaderTest {
 
     @Test
     void configFormatOverridesFileExtension() throws ConfigException {
-        assertThat(
-                        sources.file("a.conf", "{\"node_name\": \"x\"}")
-                                .format("json")
-                                .config()
-                                .node()
-                                .name())
+        assertThat(sources.file("a.conf", "{\"node_name\": \"x\"}")
+                        .format("json")
+                        .config()
+                        .node()
+                        .name())
                 .isEqualTo("x");
     }
 
     @Test
     void mergesHclAndJsonFilesInNameOrder() throws ConfigException {
         sources.write("d/1.json", "{\"node_name\": \"one\", \"datacenter\": \"dc1\"}")
-                .write(
-                        "d/2.hcl",
-                        """
+                .write("d/2.hcl", """
                         node_name = "two"
                         service {
                           name = "web" port = 80 tags = ["a"]
@@ -252,18 +225,16 @@ class ConfigLoaderTest {
 
     @Test
     void reportsLocationOfHclErrors() {
-        assertThat(sources.file("a.hcl", "server = true\nservice {\n name = web }\n").loadError())
+        assertThat(sources.file("a.hcl", "server = true\nservice {\n name = web }\n")
+                        .loadError())
                 .isEqualTo(
                         "failed to parse a.hcl:3:9: found a word, expected a value; strings must be in double quotes");
         assertThat(new Sources(directory).file("b.hcl", "foo = 1\n").loadError())
-                .isEqualTo(
-                        "failed to parse b.hcl: 1 error occurred:\n\t* invalid config key foo\n\n");
-        assertThat(
-                        new Sources(directory)
-                                .file("c.hcl", "service { name = \"a\" }\nservice { name = \"b\" }")
-                                .loadError())
-                .isEqualTo(
-                        "failed to parse c.hcl: 1 error(s) decoding:\n\n* 'service' expected a map, got 'slice'");
+                .isEqualTo("failed to parse b.hcl: 1 error occurred:\n\t* invalid config key foo\n\n");
+        assertThat(new Sources(directory)
+                        .file("c.hcl", "service { name = \"a\" }\nservice { name = \"b\" }")
+                        .loadError())
+                .isEqualTo("failed to parse c.hcl: 1 error(s) decoding:\n\n* 'service' expected a map, got 'slice'");
         assertThat(new Sources(directory).format("yaml").loadError())
                 .isEqualTo("-config-format must be either 'hcl' or 'json'");
     }
@@ -296,8 +267,7 @@ class ConfigLoaderTest {
 
     @Test
     void listsChangesThatRequireRestart() throws ConfigException {
-        sources.file(
-                "a.json", "{\"ports\": {\"http\": 1}, \"log_level\": \"info\", \"domain\": \"a\"}");
+        sources.file("a.json", "{\"ports\": {\"http\": 1}, \"log_level\": \"info\", \"domain\": \"a\"}");
         LoadedConfig before = sources.load();
         sources.write(
                 "a.json",
@@ -308,11 +278,9 @@ class ConfigLoaderTest {
     @Test
     void reloadAppliesOnlyReloadableKeys() {
         String tls = "ca_file = \"/a\" cert_file = \"/c\" key_file = \"/k\" ";
-        LoadedConfig running = sources.file("a.hcl", tls + "locality { zone = \"z\" }").load();
-        sources.write(
-                "a.hcl",
-                tls
-                        + """
+        LoadedConfig running =
+                sources.file("a.hcl", tls + "locality { zone = \"z\" }").load();
+        sources.write("a.hcl", tls + """
                         datacenter = "dc2" domain = "other" verify_server_hostname = true
                         dns_config { soa { retry = 7 } } acl { tokens { default = "t" } }
                         """);
@@ -354,9 +322,7 @@ class ConfigLoaderTest {
 
     @Test
     void parsesAllServiceFields() throws ConfigException {
-        sources.file(
-                "s.json",
-                """
+        sources.file("s.json", """
                 {"service": {"id": "w1", "name": "web", "tags": ["a", "b"], "address": "10.0.0.1", "port": 80, "kind": "x",
                   "meta": {"k": "v"}, "tagged_addresses": {"wan": {"address": "1.2.3.4", "port": 81}},
                   "weights": {"passing": 5, "warning": 2}, "enable_tag_override": true, "token": "t",
@@ -366,20 +332,15 @@ class ConfigLoaderTest {
         ServiceDefinition service = sources.config().definitions().services().getFirst();
         assertThat(service.id()).isEqualTo("w1");
         assertThat(service.weights()).isEqualTo(new Weights(5, 2));
-        assertThat(service.taggedAddresses())
-                .containsEntry("wan", new ServiceAddress("1.2.3.4", 81));
+        assertThat(service.taggedAddresses()).containsEntry("wan", new ServiceAddress("1.2.3.4", 81));
         assertThat(service.enableTagOverride()).isTrue();
         assertThat(service.token()).isEqualTo("t");
-        assertThat(service.checks())
-                .extracting(CheckDefinition::type)
-                .containsExactly("http", "tcp");
+        assertThat(service.checks()).extracting(CheckDefinition::type).containsExactly("http", "tcp");
     }
 
     @Test
     void parsesAllCheckFields() throws ConfigException {
-        sources.file(
-                "c.json",
-                """
+        sources.file("c.json", """
                 {"check": {"id": "i", "name": "n", "notes": "o", "service_id": "s", "token": "t", "status": "passing",
                   "http": "https://x", "method": "PUT", "header": {"X": ["a", "b"]}, "body": "b", "tls_skip_verify": true,
                   "interval": "1m30s", "timeout": "500ms", "success_before_passing": 2, "failures_before_critical": 3,
@@ -389,8 +350,7 @@ class ConfigLoaderTest {
         assertThat(check.serviceId()).isEqualTo("s");
         assertThat(check.status()).isEqualTo("passing");
         assertThat(check.kindMembers())
-                .hasToString(
-                        "{Body=\"b\", Header={\"X\":[\"a\",\"b\"]}, HTTP=\"https://x\", Method=\"PUT\"}");
+                .hasToString("{Body=\"b\", Header={\"X\":[\"a\",\"b\"]}, HTTP=\"https://x\", Method=\"PUT\"}");
         assertThat(check.tlsSkipVerify()).isTrue();
         assertThat(check.interval()).isEqualTo(Duration.ofSeconds(90));
         assertThat(check.timeout()).isEqualTo(Duration.ofMillis(500));
@@ -427,10 +387,7 @@ class ConfigLoaderTest {
             })
     void rejectsUnknownKeyWithConsulMessage(String file, String key) {
         assertThat(sources.file("f.json", file).loadError())
-                .isEqualTo(
-                        "failed to parse f.json: 1 error occurred:\n\t* invalid config key "
-                                + key
-                                + "\n\n");
+                .isEqualTo("failed to parse f.json: 1 error occurred:\n\t* invalid config key " + key + "\n\n");
     }
 
     @Test
@@ -488,14 +445,8 @@ class ConfigLoaderTest {
 
     @Test
     void rejectsDeepNestingAndTrailingJson() {
-        assertThat(
-                        sources.file(
-                                        "f.json",
-                                        "{\"telemetry\": "
-                                                + "[".repeat(2000)
-                                                + "]".repeat(2000)
-                                                + "}")
-                                .loadError())
+        assertThat(sources.file("f.json", "{\"telemetry\": " + "[".repeat(2000) + "]".repeat(2000) + "}")
+                        .loadError())
                 .startsWith("failed to parse f.json: document nesting depth");
         assertThat(new Sources(directory).file("g.json", "{} {}").loadError())
                 .startsWith("failed to parse g.json: trailing token");
@@ -503,9 +454,7 @@ class ConfigLoaderTest {
 
     @Test
     void ignoresServiceMeshWatchesWithWarning() throws ConfigException {
-        sources.file(
-                "w.json",
-                """
+        sources.file("w.json", """
                 {"watches": [{"type": "connect_roots", "args": ["x"]}, {"type": "nodes", "args": ["x"]}]}
                 """);
         assertThat(sources.config().definitions().watches())
@@ -518,9 +467,7 @@ class ConfigLoaderTest {
 
     @Test
     void usesConsulDefaultsForOmittedDefinitionFields() throws ConfigException {
-        sources.file(
-                "a.hcl",
-                """
+        sources.file("a.hcl", """
                 service { name = "a" weights { warning = 5 } }
                 check { id = "web-alias" alias_service = "a" }
                 """);
@@ -547,21 +494,16 @@ class ConfigLoaderTest {
     @Test
     void disablesZeroAndNegativePorts() throws ConfigException {
         sources.file("a.json", "{\"ports\": {\"http\": 0, \"dns\": -2, \"serf_wan\": 8301}}");
-        assertThat(sources.config().ports())
-                .isEqualTo(new AgentConfig.Ports(-1, -1, -1, 8301, 8301, 8300));
+        assertThat(sources.config().ports()).isEqualTo(new AgentConfig.Ports(-1, -1, -1, 8301, 8301, 8300));
     }
 
     /** Consul's documentation defines zero as "use the default" for these settings. */
     @Test
     void treatsZeroAsDefaultWhereConsulDoes() throws ConfigException {
-        AgentConfig config =
-                sources.file(
-                                "z.json",
-                                """
+        AgentConfig config = sources.file("z.json", """
                                 {"performance": {"raft_multiplier": 0}, "http_config": {"max_header_bytes": 0},
                                  "limits": {"txn_max_req_len": 0, "http_max_conns_per_client": -1}}
-                                """)
-                        .config();
+                                """).config();
         assertThat(config.server().electionTimeoutMillis()).isEqualTo(1_000);
         assertThat(config.http().maxHeaderBytes()).isEqualTo(1 << 20);
         assertThat(config.http().limits().txnMaxReqLen()).isEqualTo(1048576);
@@ -581,8 +523,8 @@ class ConfigLoaderTest {
         "probe_interval=`2000000h` suspicion_mult=9223372036854775807, 120000, true"
     })
     void derivesToleratedPauseFromGossipLan(String keys, long millis, boolean warns) {
-        LoadedConfig loaded =
-                sources.file("z.hcl", "gossip_lan {" + keys.replace('`', '"') + "}").load();
+        LoadedConfig loaded = sources.file("z.hcl", "gossip_lan {" + keys.replace('`', '"') + "}")
+                .load();
 
         var expected = new FailureTimeouts(Duration.ofMillis(millis));
         assertThat(loaded.config().gossip().failureTimeouts()).isEqualTo(expected);
@@ -594,16 +536,13 @@ class ConfigLoaderTest {
     // The following tests cover script checks and file permissions.
 
     /**
-     * A group-writable file must not cause a warning, because the Puppet module for Consul writes
-     * each definition file with mode 0664.
+     * A group-writable file must not cause a warning, because the Puppet module for Consul writes each definition file
+     * with mode 0664.
      */
     @ParameterizedTest
     @CsvSource({"rw-rw-r--, false", "rw-rw----, false", "rw-r---w-, true", "rw-rw-rw-, true"})
-    void acceptsScriptChecksAndWarnsIfFileIsWorldWritable(String mode, boolean warned)
-            throws Exception {
-        sources.file(
-                        "w.json",
-                        "{\"check\": {\"name\": \"c\", \"args\": [\"true\"], \"interval\": \"1m\"}}")
+    void acceptsScriptChecksAndWarnsIfFileIsWorldWritable(String mode, boolean warned) throws Exception {
+        sources.file("w.json", "{\"check\": {\"name\": \"c\", \"args\": [\"true\"], \"interval\": \"1m\"}}")
                 .mode("w.json", mode);
         assertThat(sources.config().definitions().checks()).hasSize(1);
         assertThat(sources.warnings())
@@ -623,11 +562,10 @@ class ConfigLoaderTest {
         assertThat(sources.loadError())
                 .isEqualTo(
                         "w.json: Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or 'enable_local_script_checks' to true");
-        assertThat(
-                        sources.flags("{\"enable_script_checks\": true}")
-                                .config()
-                                .definitions()
-                                .services())
+        assertThat(sources.flags("{\"enable_script_checks\": true}")
+                        .config()
+                        .definitions()
+                        .services())
                 .hasSize(1);
     }
 
@@ -635,16 +573,13 @@ class ConfigLoaderTest {
 
     @Test
     void startupErrorsMatchConsul() throws IOException {
-        assertThat(new Sources(directory).noDataDir().loadError())
-                .isEqualTo("data_dir cannot be empty");
+        assertThat(new Sources(directory).noDataDir().loadError()).isEqualTo("data_dir cannot be empty");
         assertThat(new Sources(directory).path("nope.json").loadError())
-                .isEqualTo(
-                        "config: Open failed on nope.json. open nope.json: no such file or directory");
+                .isEqualTo("config: Open failed on nope.json. open nope.json: no such file or directory");
         Files.writeString(directory.resolve("plain"), "");
-        assertThat(
-                        new Sources(directory)
-                                .flags("{\"data_dir\": \"" + directory.resolve("plain") + "\"}")
-                                .loadError())
+        assertThat(new Sources(directory)
+                        .flags("{\"data_dir\": \"" + directory.resolve("plain") + "\"}")
+                        .loadError())
                 .isEqualTo("data_dir \"plain\" is not a directory");
     }
 
@@ -688,12 +623,11 @@ class ConfigLoaderTest {
 
     @Test
     void parsesRpcTlsSettings() throws ConfigException {
-        var tls =
-                sources.file(
-                                "f.json",
-                                "{\"ca_file\": \"/ca\", \"cert_file\": \"/c\", \"key_file\": \"/k\", \"verify_incoming_rpc\": true, \"verify_server_hostname\": true}")
-                        .config()
-                        .rpcTls();
+        var tls = sources.file(
+                        "f.json",
+                        "{\"ca_file\": \"/ca\", \"cert_file\": \"/c\", \"key_file\": \"/k\", \"verify_incoming_rpc\": true, \"verify_server_hostname\": true}")
+                .config()
+                .rpcTls();
         assertThat(tls.isUsed()).isTrue();
         assertThat(tls.verifyIncoming()).isTrue();
         assertThat(tls.verifyOutgoing()).as("implied by verify_server_hostname").isTrue();
@@ -725,9 +659,7 @@ class ConfigLoaderTest {
             })
     void rejectsUnsupportedSecuritySettings(String file, String reason) {
         assertThat(sources.file("f.json", file).loadError())
-                .isEqualTo(
-                        "failed to parse f.json: %s; remove this setting to start the agent"
-                                .formatted(reason));
+                .isEqualTo("failed to parse f.json: %s; remove this setting to start the agent".formatted(reason));
     }
 
     /** Consul starts with each of these files, although the setting protects nothing. */
@@ -800,56 +732,44 @@ class ConfigLoaderTest {
         assertThat(sources.config().rpcTls().verifyOutgoing())
                 .as("a client agent accepts no incoming RPC connections")
                 .isTrue();
-        assertThat(sources.flags("{\"server\": true}").loadError())
-                .startsWith("verify_incoming set");
-        assertThat(
-                        new Sources(directory)
-                                .file("b.json", "{\"auto_encrypt\": {\"tls\": true}}")
-                                .loadError())
+        assertThat(sources.flags("{\"server\": true}").loadError()).startsWith("verify_incoming set");
+        assertThat(new Sources(directory)
+                        .file("b.json", "{\"auto_encrypt\": {\"tls\": true}}")
+                        .loadError())
                 .startsWith("verify_outgoing set");
-        assertThat(
-                        new Sources(directory)
-                                .file("c.json", "{\"auto_encrypt\": {\"allow_tls\": true}}")
-                                .config()
-                                .rpcTls()
-                                .allowAgents())
+        assertThat(new Sources(directory)
+                        .file("c.json", "{\"auto_encrypt\": {\"allow_tls\": true}}")
+                        .config()
+                        .rpcTls()
+                        .allowAgents())
                 .isTrue();
     }
 
     @Test
     void parsesInternalRpcTlsSection() throws ConfigException {
-        var tls =
-                sources.file(
-                                "f.hcl",
-                                """
+        var tls = sources.file("f.hcl", """
                                 ca_file = "/old"
                                 tls {
                                   defaults { ca_path = "/ca" ca_file = "" cert_file = "/c" key_file = "/k" verify_incoming = true verify_outgoing = true }
                                   internal_rpc { cert_file = "/rpc" verify_outgoing = false tls_min_version = "TLSv1_3" }
                                 }
-                                """)
-                        .config()
-                        .rpcTls();
+                                """).config().rpcTls();
         assertThat(tls)
-                .isEqualTo(
-                        new TransportTls.Config(
-                                TlsFile.of("ca_path", Path.of("/ca")),
-                                Path.of("/rpc"),
-                                Path.of("/k"),
-                                true,
-                                false,
-                                false,
-                                "",
-                                true,
-                                List.of()));
+                .isEqualTo(new TransportTls.Config(
+                        TlsFile.of("ca_path", Path.of("/ca")),
+                        Path.of("/rpc"),
+                        Path.of("/k"),
+                        true,
+                        false,
+                        false,
+                        "",
+                        true,
+                        List.of()));
     }
 
     @Test
     void httpsTlsSectionOverridesDefaults() throws ConfigException {
-        var file =
-                sources.file(
-                        "f.hcl",
-                        """
+        var file = sources.file("f.hcl", """
                         ca_file = "/old"
                         cert_file = "/old" key_file = "/old"
                         tls_cipher_suites = "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"
@@ -862,19 +782,16 @@ class ConfigLoaderTest {
                         """);
         assertThat(file.warnings()).isEmpty();
         assertThat(file.config().https())
-                .isEqualTo(
-                        new AgentConfig.Https(
-                                List.of("127.0.0.1", "::1"),
-                                new TlsFiles(
-                                        new TlsFile("ca_file", Path.of("/old")),
-                                        new TlsFile("cert_file", Path.of("/https")),
-                                        new TlsFile("key_file", Path.of("/k"))),
-                                true,
-                                true,
-                                List.of(
-                                        "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
-                                        "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"),
-                                Duration.ofSeconds(5)));
+                .isEqualTo(new AgentConfig.Https(
+                        List.of("127.0.0.1", "::1"),
+                        new TlsFiles(
+                                new TlsFile("ca_file", Path.of("/old")),
+                                new TlsFile("cert_file", Path.of("/https")),
+                                new TlsFile("key_file", Path.of("/k"))),
+                        true,
+                        true,
+                        List.of("TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"),
+                        Duration.ofSeconds(5)));
     }
 
     @ParameterizedTest
@@ -901,8 +818,8 @@ class ConfigLoaderTest {
     }
 
     /**
-     * Each of these keys enables the web UI. The key {@code ui_dir} comes from old Consul versions,
-     * which served the web UI from a directory.
+     * Each of these keys enables the web UI. The key {@code ui_dir} comes from old Consul versions, which served the
+     * web UI from a directory.
      */
     @ParameterizedTest
     @ValueSource(strings = {"ui_dir = \"/opt/ui\"", "ui_config { dir = \"/ui\" }", "ui = true"})
@@ -915,35 +832,23 @@ class ConfigLoaderTest {
     void parsesTelemetrySettings() throws ConfigException {
         AgentConfig.Telemetry defaults = sources.config().telemetry();
         assertThat(defaults)
-                .isEqualTo(
-                        new AgentConfig.Telemetry(
-                                Duration.ZERO,
-                                "here",
-                                "consul",
-                                true,
-                                AgentConfig.MetricsTargets.NONE));
-        sources.file(
-                "t.json",
-                """
+                .isEqualTo(new AgentConfig.Telemetry(
+                        Duration.ZERO, "here", "consul", true, AgentConfig.MetricsTargets.NONE));
+        sources.file("t.json", """
                 {"telemetry": {"prometheus_retention_time": "30s", "disable_hostname": true,
                                "metrics_prefix": "registry", "disable_compat_1.9": true,
                                "statsd_address": "x:1"}}
                 """);
         assertThat(sources.warnings()).isEmpty();
         assertThat(sources.config().telemetry())
-                .isEqualTo(
-                        new AgentConfig.Telemetry(
-                                Duration.ofSeconds(30),
-                                "",
-                                "registry",
-                                false,
-                                new AgentConfig.MetricsTargets(
-                                        new HostPort("x", 1), null, null, List.of())));
-        assertThat(
-                        sources.file(
-                                        "u.json",
-                                        "{\"telemetry\": {\"prometheus_retention_time\": \"-1s\"}}")
-                                .loadError())
+                .isEqualTo(new AgentConfig.Telemetry(
+                        Duration.ofSeconds(30),
+                        "",
+                        "registry",
+                        false,
+                        new AgentConfig.MetricsTargets(new HostPort("x", 1), null, null, List.of())));
+        assertThat(sources.file("u.json", "{\"telemetry\": {\"prometheus_retention_time\": \"-1s\"}}")
+                        .loadError())
                 .contains("telemetry.prometheus_retention_time");
     }
 
@@ -963,10 +868,7 @@ class ConfigLoaderTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     server=true  acl{enabled=true} primary_datacenter="DC0"      | dc0 | true
                     server=true  acl{enabled=true} primary_datacenter="DC1"      | ''  | false
                     server=false acl{enabled=true} primary_datacenter="dc0"      | ''  | false
@@ -984,22 +886,16 @@ class ConfigLoaderTest {
 
     @Test
     void reportListsSupportedIgnoredAndRejectedKeys() throws ConfigException {
-        sources.write(
-                        "d/a.hcl",
-                        """
+        sources.write("d/a.hcl", """
                         bind_addr = "10.0.0.1"
                         acl { enabled = true tokens { default = "x" } }
                         connect { enabled = true }
                         """)
                 .write("d/b.json", "{\"services\": [{\"name\": \"web\", \"prt\": 80}]}")
                 .write("d/c.json", "{\"service\": {\"name\": \"db\"}}");
-        ConfigLoader.Report report =
-                ConfigLoader.report(
-                        ConfigSources.files(List.of(directory.resolve("d").toString()), ""));
-        assertThat(report.rejected())
-                .singleElement()
-                .asString()
-                .contains("b.json", "services[0].prt");
+        ConfigLoader.Report report = ConfigLoader.report(
+                ConfigSources.files(List.of(directory.resolve("d").toString()), ""));
+        assertThat(report.rejected()).singleElement().asString().contains("b.json", "services[0].prt");
         assertThat(report.ignored()).containsExactly("connect");
         assertThat(report.supported())
                 .anySatisfy(line -> assertThat(line).endsWith("a.hcl: bind_addr"))
@@ -1014,26 +910,25 @@ class ConfigLoaderTest {
         assertThat(sources.loadError())
                 .isEqualTo(
                         "Multiple private IPv4 addresses found (10.0.0.1, 10.0.0.2): set bind_addr or advertise_addr");
-        assertThat(sources.flags("{\"bind_addr\": \"10.0.0.2\"}").config().addresses().advertise())
+        assertThat(sources.flags("{\"bind_addr\": \"10.0.0.2\"}")
+                        .config()
+                        .addresses()
+                        .advertise())
                 .isEqualTo("10.0.0.2");
     }
 
     @Test
     void requiresExplicitAddressWithoutPrivateAddress() throws ConfigException {
         sources.host();
-        assertThat(sources.loadError())
-                .isEqualTo("No private IPv4 address found: set bind_addr or advertise_addr");
-        AgentConfig config =
-                sources.flags("{\"advertise_addr\": \"8.8.8.8\", \"advertise_addr_wan\": \"::1\"}")
-                        .config();
+        assertThat(sources.loadError()).isEqualTo("No private IPv4 address found: set bind_addr or advertise_addr");
+        AgentConfig config = sources.flags("{\"advertise_addr\": \"8.8.8.8\", \"advertise_addr_wan\": \"::1\"}")
+                .config();
         assertThat(config.addresses().advertise()).isEqualTo("8.8.8.8");
         sources.flags("{\"tagged_addresses\": {\"lan\": \"1.1.1.1\", \"x\": \"y\"}}");
         assertThat(sources.config().addresses().tagged())
                 .containsEntry("lan", "8.8.8.8")
                 .containsEntry("x", "y");
-        assertThat(config.addresses().tagged())
-                .containsEntry("wan_ipv6", "::1")
-                .containsEntry("lan_ipv4", "8.8.8.8");
+        assertThat(config.addresses().tagged()).containsEntry("wan_ipv6", "::1").containsEntry("lan_ipv4", "8.8.8.8");
     }
 
     @Test
@@ -1064,8 +959,7 @@ class ConfigLoaderTest {
         "127.0.0.2, false",
         "169.254.1.1, false"
     })
-    void advertisesOnlyPrivateIpv4AddressByDefault(String address, boolean isPrivate)
-            throws ConfigException {
+    void advertisesOnlyPrivateIpv4AddressByDefault(String address, boolean isPrivate) throws ConfigException {
         sources.host(address);
         if (isPrivate) {
             assertThat(sources.config().addresses().advertise()).isEqualTo(address);
@@ -1081,8 +975,7 @@ class ConfigLoaderTest {
         assertThat(sources.config().addresses().advertise()).isEqualTo("2a00::7");
         assertThat(sources.config().addresses().tagged()).containsEntry("lan_ipv6", "2a00::7");
         sources.host("2a00::7/64", "2a00::8/64");
-        assertThat(sources.loadError())
-                .startsWith("Multiple public IPv6 addresses found (2a00::7, 2a00::8):");
+        assertThat(sources.loadError()).startsWith("Multiple public IPv6 addresses found (2a00::7, 2a00::8):");
     }
 
     @ParameterizedTest
@@ -1120,18 +1013,14 @@ class ConfigLoaderTest {
                 "addresses { http = %s }"
             })
     void rejectsRequiredAddressIfTemplateMatchesNothing(String setting) {
-        sources.host("10.0.0.1/24")
-                .file("a.hcl", setting.formatted("\"{{ GetInterfaceIP `vpn0` }}\""));
+        sources.host("10.0.0.1/24").file("a.hcl", setting.formatted("\"{{ GetInterfaceIP `vpn0` }}\""));
 
         assertThat(sources.loadError()).endsWith("no address of this host matches the template");
     }
 
     @Test
     void expandsAddressTemplates() throws ConfigException {
-        sources.host("10.0.0.1/24", "10.9.0.1/24", "8.8.8.8/24")
-                .file(
-                        "a.hcl",
-                        """
+        sources.host("10.0.0.1/24", "10.9.0.1/24", "8.8.8.8/24").file("a.hcl", """
                         bind_addr = "{{ GetPrivateIP }}"
                         advertise_addr = "{{ GetPublicIP }}"
                         advertise_addr_wan = "{{ GetInterfaceIP \\"eth1\\" }}"
@@ -1148,16 +1037,13 @@ class ConfigLoaderTest {
         assertThat(config.addresses().tagged()).containsEntry("wan", "10.9.0.1");
         assertThat(config.http().addresses()).containsExactly("127.0.0.1", "10.0.0.1", "10.9.0.1");
         assertThat(config.dns().addresses()).containsExactly("10.9.0.1");
-        assertThat(config.dns().recursion().servers())
-                .containsExactly(new InetSocketAddress("10.9.0.1", 53));
+        assertThat(config.dns().recursion().servers()).containsExactly(new InetSocketAddress("10.9.0.1", 53));
         assertThat(config.gossip().retryJoin()).containsExactly("10.0.0.1", "10.9.0.1");
     }
 
     @Test
     void separatesCloudAutoJoinEntriesAndSkipsUnusableOnes() throws ConfigException {
-        sources.file(
-                "a.json",
-                """
+        sources.file("a.json", """
                 {"retry_join": ["provider=aws tag_key=a secret_access_key=hush", "10.0.0.2",
                                 "provider=azure secret_access_key=hush", "exec=list provider=x {{.IP}}"],
                  "start_join": ["exec=list"]}
@@ -1191,27 +1077,19 @@ class ConfigLoaderTest {
         sources.flags("{\"client_addr\": \"\", \"addresses\": {\"dns\": \"127.0.0.1\"}}");
         assertThat(sources.config().http().addresses()).isEmpty();
         assertThat(sources.config().dns().addresses()).containsExactly("127.0.0.1");
-        assertThat(sources.warnings())
-                .containsExactly("client_addr is empty: http will not listen on any address");
+        assertThat(sources.warnings()).containsExactly("client_addr is empty: http will not listen on any address");
     }
 
     @Test
     void httpsWithoutCertificateIsAnErrorOnlyWhenThereIsNoPlainHttpPort() throws ConfigException {
         sources.file(
-                "a.json",
-                "{\"ca_file\": \"/ca\", \"auto_encrypt\": {\"tls\": true}, \"ports\": {\"https\": 8501}}");
-        assertThat(sources.warnings())
-                .singleElement()
-                .asString()
-                .startsWith("HTTPS has no certificate");
+                "a.json", "{\"ca_file\": \"/ca\", \"auto_encrypt\": {\"tls\": true}, \"ports\": {\"https\": 8501}}");
+        assertThat(sources.warnings()).singleElement().asString().startsWith("HTTPS has no certificate");
         assertThat(sources.load().errors()).isEmpty();
 
         sources.file("b.json", "{\"ports\": {\"http\": -1}}");
         assertThat(sources.warnings()).isEmpty();
-        assertThat(sources.load().errors())
-                .singleElement()
-                .asString()
-                .contains("set cert_file and key_file");
+        assertThat(sources.load().errors()).singleElement().asString().contains("set cert_file and key_file");
 
         sources.file("c.json", "{\"cert_file\": \"/cert\", \"key_file\": \"/key\"}");
         assertThat(sources.load().errors()).isEmpty();
@@ -1219,7 +1097,6 @@ class ConfigLoaderTest {
 
     @Test
     void serverBuilderHasTheSameDefaultsAsTheSettings() {
-        assertThat(TestConfigs.load("{}", true).server())
-                .isEqualTo(ServerConfig.Options.of(_ -> {}));
+        assertThat(TestConfigs.load("{}", true).server()).isEqualTo(ServerConfig.Options.of(_ -> {}));
     }
 }

@@ -16,18 +16,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests that no error or warning about a mistyped configuration quotes a secret. */
 class ConfigSecretsTest {
     /** A short password, a UUID, a Base64 key and a number. Each of them contains 4711. */
-    private static final List<String> SECRETS =
-            List.of(
-                    "pw4711",
-                    "a4711b2c-1111-2222-3333-444444444444",
-                    "x4711/VyVRj5jsiYEkM+tFQYfWyJIv4s3XkvDwy7Cu5s=",
-                    "47119");
+    private static final List<String> SECRETS = List.of(
+            "pw4711", "a4711b2c-1111-2222-3333-444444444444", "x4711/VyVRj5jsiYEkM+tFQYfWyJIv4s3XkvDwy7Cu5s=", "47119");
 
     private static final Pattern PUNCTUATION = Pattern.compile("[\"=:,{}\\[\\]]");
-    private static final Pattern STRING_OR_CONTAINER =
-            Pattern.compile("\"[^\"]*\"|\\[[^\\[\\]]*]|\\{[^{}]*}");
+    private static final Pattern STRING_OR_CONTAINER = Pattern.compile("\"[^\"]*\"|\\[[^\\[\\]]*]|\\{[^{}]*}");
 
-    @TempDir Path directory;
+    @TempDir
+    Path directory;
 
     @ParameterizedTest
     @ValueSource(
@@ -67,27 +63,14 @@ class ConfigSecretsTest {
                 .isEmpty();
     }
 
-    /**
-     * Returns each text that lacks one punctuation mark, or has another type in place of a value
-     * with a secret.
-     */
+    /** Returns each text that lacks one punctuation mark, or has another type in place of a value with a secret. */
     private static List<String> typos(String text) {
         var typos = new ArrayList<String>();
-        PUNCTUATION
-                .matcher(text)
-                .results()
-                .forEach(mark -> typos.add(replace(text, mark.start(), mark.end(), "")));
+        PUNCTUATION.matcher(text).results().forEach(mark -> typos.add(replace(text, mark.start(), mark.end(), "")));
         Matcher value = STRING_OR_CONTAINER.matcher(text);
         for (int start = 0; start < text.length(); start++) {
-            if (value.region(start, text.length()).lookingAt()
-                    && value.group().contains("SECRET")) {
-                for (String other :
-                        List.of(
-                                "SECRET",
-                                "\"SECRET\"",
-                                "= \"SECRET\"",
-                                "[\"SECRET\"]",
-                                "[SECRET]")) {
+            if (value.region(start, text.length()).lookingAt() && value.group().contains("SECRET")) {
+                for (String other : List.of("SECRET", "\"SECRET\"", "= \"SECRET\"", "[\"SECRET\"]", "[SECRET]")) {
                     typos.add(replace(text, start, value.end(), other));
                 }
             }
@@ -108,7 +91,9 @@ class ConfigSecretsTest {
 
     @Test
     void syntaxErrorNamesThePlaceOfTheOmittedValue() {
-        assertThat(new Sources(directory).file("a.json", "{\"encrypt\": pw4711}").loadError())
+        assertThat(new Sources(directory)
+                        .file("a.json", "{\"encrypt\": pw4711}")
+                        .loadError())
                 .contains("a.json: found a word, expected a value", "(line 1, column ");
         assertThat(new Sources(directory).file("a.json", "{\"encrypt\":\n").loadError())
                 .isEqualTo("failed to parse a.json: unexpected end of JSON input");

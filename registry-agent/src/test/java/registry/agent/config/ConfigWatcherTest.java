@@ -17,10 +17,14 @@ import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 
 class ConfigWatcherTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private final VirtualClock clock = new VirtualClock();
     private int changes;
-    @AutoClose private ConfigWatcher watcher;
+
+    @AutoClose
+    private ConfigWatcher watcher;
 
     /** Creates the symbolic links that Kubernetes uses to mount a ConfigMap. */
     @BeforeEach
@@ -31,8 +35,7 @@ class ConfigWatcherTest {
         }
         Files.createSymbolicLink(directory.resolve("..data"), Path.of("..one"));
         Files.createSymbolicLink(directory.resolve("web.json"), Path.of("..data/web.json"));
-        watcher =
-                new ConfigWatcher(List.of(directory.toString()), List.of(), clock, () -> changes++);
+        watcher = new ConfigWatcher(List.of(directory.toString()), List.of(), clock, () -> changes++);
     }
 
     @Test
@@ -68,12 +71,8 @@ class ConfigWatcherTest {
         Path certificate = tls.resolve("cert.pem");
         Path key = tls.resolve("key.pem");
         watcher.start();
-        watcher.watch(
-                List.of(
-                        new TlsFiles(
-                                new TlsFile("ca_path", cas),
-                                new TlsFile("cert_file", certificate),
-                                new TlsFile("key_file", key))));
+        watcher.watch(List.of(new TlsFiles(
+                new TlsFile("ca_path", cas), new TlsFile("cert_file", certificate), new TlsFile("key_file", key))));
         assertOneChangeReported();
         for (Path file : List.of(cas.resolve("a.pem"), cas.resolve("b.pem"), certificate, key)) {
             Files.writeString(file, "new");

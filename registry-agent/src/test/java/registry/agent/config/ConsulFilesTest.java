@@ -23,40 +23,36 @@ import registry.common.os.TextFiles;
 /** Tests that the files that Consul loads also start this agent. */
 class ConsulFilesTest {
     /** A value of each type. The string is also a valid duration. */
-    private static final Map<String, String> VALUES =
-            Map.of(
-                    "string", "\"1s\"",
-                    "bool", "true",
-                    "number", "1",
-                    "strings", "[\"a\"]",
-                    "map", "{\"a\": \"b\"}",
-                    "header", "{\"a\": [\"b\"]}",
-                    "object", "{}",
-                    "objects", "[{}]");
+    private static final Map<String, String> VALUES = Map.of(
+            "string", "\"1s\"",
+            "bool", "true",
+            "number", "1",
+            "strings", "[\"a\"]",
+            "map", "{\"a\": \"b\"}",
+            "header", "{\"a\": [\"b\"]}",
+            "object", "{}",
+            "objects", "[{}]");
 
-    private static final String OTHERS =
-            """
+    private static final String OTHERS = """
             service { name = "other" }
             check { name = "disk" ttl = "1m" }
             """;
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @Test
     void knowsEveryKeyOfConsul() {
-        List<String> lines =
-                TextFiles.resource(getClass(), "consul-1.22-keys.txt")
-                        .lines()
-                        .filter(line -> !line.startsWith("#"))
-                        .toList();
+        List<String> lines = TextFiles.resource(getClass(), "consul-1.22-keys.txt")
+                .lines()
+                .filter(line -> !line.startsWith("#"))
+                .toList();
         var errors = new ArrayList<String>();
         for (String line : lines) {
             String[] parts = line.split(" ", 2);
             String json = VALUES.get(parts[1]);
             for (String key : List.of(parts[0].split("\\.")).reversed()) {
-                json =
-                        (key.endsWith("[]") ? "{\"%s\": [%s]}" : "{\"%s\": %s}")
-                                .formatted(key.replace("[]", ""), json);
+                json = (key.endsWith("[]") ? "{\"%s\": [%s]}" : "{\"%s\": %s}").formatted(key.replace("[]", ""), json);
             }
             JsonNode tree = Json.tree(json.getBytes(StandardCharsets.UTF_8));
             try {
@@ -71,11 +67,7 @@ class ConsulFilesTest {
 
     @Test
     void startsCheckWithUnknownStatusAsCritical() {
-        var sources =
-                new Sources(directory)
-                        .file(
-                                "f.hcl",
-                                """
+        var sources = new Sources(directory).file("f.hcl", """
                                 service { name = "db" check { ttl = "1m" status = "failing" } }
                                 check { name = "disk" ttl = "1m" status = "unknown" }
                                 """);
@@ -108,18 +100,15 @@ class ConsulFilesTest {
                         "ports = [{ name = \"http\" port = 80 default = true }]",
                         "partition = \"team\"",
                         "tags = [" + "\"a\",".repeat(DefinitionValidator.MAX_TAGS + 1) + "]",
-                        "checks = ["
-                                + "{ ttl = \"1m\" },".repeat(DefinitionValidator.MAX_CHECKS + 1)
-                                + "]"));
+                        "checks = [" + "{ ttl = \"1m\" },".repeat(DefinitionValidator.MAX_CHECKS + 1) + "]"));
     }
 
     @ParameterizedTest
     @MethodSource("unsupportedServices")
     void skipsUnsupportedServiceWithItsStandaloneChecks(String fields) {
-        var sources =
-                new Sources(directory)
-                        .file("a.hcl", "check { name = \"c\" service_id = \"web\" ttl = \"1m\" }")
-                        .file("b.hcl", "service { name = \"web\" %s }".formatted(fields));
+        var sources = new Sources(directory)
+                .file("a.hcl", "check { name = \"c\" service_id = \"web\" ttl = \"1m\" }")
+                .file("b.hcl", "service { name = \"web\" %s }".formatted(fields));
 
         assertLoadsOnlyOthers(sources);
         assertThat(sources.warnings())
@@ -133,22 +122,18 @@ class ConsulFilesTest {
     @ParameterizedTest
     @MethodSource("unsupportedChecks")
     void skipsServiceOfUnsupportedStandaloneCheck(String fields) {
-        var sources =
-                new Sources(directory)
-                        .file(
-                                "a.hcl",
-                                "check { name = \"c\" service_id = \"WEB\" %s }".formatted(fields))
-                        .file("b.hcl", "service { name = \"web\" }");
+        var sources = new Sources(directory)
+                .file("a.hcl", "check { name = \"c\" service_id = \"WEB\" %s }".formatted(fields))
+                .file("b.hcl", "service { name = \"web\" }");
 
         assertLoadsOnlyOthers(sources);
         assertThat(sources.warnings()).hasSize(2).allMatch(text -> text.contains("not registered"));
     }
 
     private static void assertLoadsOnlyOthers(Sources sources) {
-        AgentConfig.Definitions definitions = sources.file("z.hcl", OTHERS).config().definitions();
-        assertThat(definitions.services())
-                .extracting(ServiceDefinition::id)
-                .containsExactly("other");
+        AgentConfig.Definitions definitions =
+                sources.file("z.hcl", OTHERS).config().definitions();
+        assertThat(definitions.services()).extracting(ServiceDefinition::id).containsExactly("other");
         assertThat(definitions.checks()).extracting(CheckDefinition::name).containsExactly("disk");
     }
 
@@ -156,8 +141,7 @@ class ConsulFilesTest {
     @Test
     void rejectsSkippedServiceThatConsulAlsoRejects() {
         String file = "service { name = \"a\" address = \"0.0.0.0\" check { tcp = \"a:1\" } }";
-        assertThat(new Sources(directory).file("f.hcl", file).loadError())
-                .contains("Interval must be > 0");
+        assertThat(new Sources(directory).file("f.hcl", file).loadError()).contains("Interval must be > 0");
     }
 
     @ParameterizedTest
@@ -175,20 +159,18 @@ class ConsulFilesTest {
 
     @Test
     void resolvesRecursorName() {
-        assertThat(
-                        new Sources(directory)
-                                .file("f.hcl", "recursors = [\"localhost:5353\"]")
-                                .config()
-                                .dns()
-                                .recursion()
-                                .servers())
+        assertThat(new Sources(directory)
+                        .file("f.hcl", "recursors = [\"localhost:5353\"]")
+                        .config()
+                        .dns()
+                        .recursion()
+                        .servers())
                 .containsExactly(new InetSocketAddress("localhost", 5353));
     }
 
     @Test
     void allowsTransactionAsLargeAsValue() {
-        var sources =
-                new Sources(directory).file("f.hcl", "limits { kv_max_value_size = 4194304 }");
+        var sources = new Sources(directory).file("f.hcl", "limits { kv_max_value_size = 4194304 }");
         assertThat(sources.config().http().limits().txnMaxReqLen()).isEqualTo(4194304);
     }
 }

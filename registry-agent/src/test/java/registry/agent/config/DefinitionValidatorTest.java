@@ -43,19 +43,13 @@ class DefinitionValidatorTest {
     void rejectsOverlongMetadataKeysAndValues() {
         assertThat(MetadataValidator.validationError(new TreeMap<>(Map.of("user.name", "ops"))))
                 .isEmpty();
-        assertThat(
-                        MetadataValidator.validationError(
-                                new TreeMap<>(Map.of("k".repeat(128), "v".repeat(4096)))))
+        assertThat(MetadataValidator.validationError(new TreeMap<>(Map.of("k".repeat(128), "v".repeat(4096)))))
                 .isEmpty();
-        assertThat(
-                        MetadataValidator.validationError(
-                                        new TreeMap<>(Map.of("k".repeat(129), "v")))
-                                .orElseThrow())
+        assertThat(MetadataValidator.validationError(new TreeMap<>(Map.of("k".repeat(129), "v")))
+                        .orElseThrow())
                 .endsWith("Key is too long (limit: 128 characters)");
-        assertThat(
-                        MetadataValidator.validationError(
-                                        new TreeMap<>(Map.of("k", "v".repeat(4097))))
-                                .orElseThrow())
+        assertThat(MetadataValidator.validationError(new TreeMap<>(Map.of("k", "v".repeat(4097))))
+                        .orElseThrow())
                 .endsWith("Value is too long (limit: 4096 characters)");
     }
 
@@ -69,7 +63,8 @@ class DefinitionValidatorTest {
                 "70000 | 0 | DNS Weight must be between 0 and 65535"
             })
     void validatesWeightRanges(int passing, int warning, String expectedError) {
-        assertThat(DefinitionValidator.validateWeights(new Weights(passing, warning)).orElse(""))
+        assertThat(DefinitionValidator.validateWeights(new Weights(passing, warning))
+                        .orElse(""))
                 .isEqualTo(expectedError);
     }
 
@@ -89,18 +84,7 @@ class DefinitionValidatorTest {
     }
 
     @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "1.2.3",
-                "0x7f.1",
-                "1",
-                "localhost",
-                "",
-                "1.2.3.4.5",
-                "1.2.3.400",
-                "[::1]",
-                "a::g"
-            })
+    @ValueSource(strings = {"1.2.3", "0x7f.1", "1", "localhost", "", "1.2.3.4.5", "1.2.3.400", "[::1]", "a::g"})
     void rejectsInvalidIpAddresses(String text) {
         assertThat(IpAddresses.isIp(text)).isFalse();
     }

@@ -12,7 +12,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class HealthWatchConfigTest {
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     @ParameterizedTest
     @ValueSource(
@@ -27,8 +28,7 @@ class HealthWatchConfigTest {
                 "handler_type = \"http\", http_handler_config { path = \"http://a\", timeout = \"x\" }"
             })
     void invalidWatchFailsValidationAndReloadButNotStartup(String parameters) throws IOException {
-        String config =
-                """
+        String config = """
                 data_dir = "data"
                 bind_addr = "127.0.0.1"
                 watches = [
@@ -50,7 +50,6 @@ class HealthWatchConfigTest {
                 .singleElement()
                 .asString()
                 .contains("agent.hcl", "watches[1]");
-        assertThatThrownBy(() -> ConfigLoader.reload(sources, started))
-                .hasMessageContaining("watches[1]");
+        assertThatThrownBy(() -> ConfigLoader.reload(sources, started)).hasMessageContaining("watches[1]");
     }
 }

@@ -24,8 +24,8 @@ import registry.api.Weights;
 import registry.api.compat.RequestBodyDecoder;
 
 /**
- * Tests that request bodies are decoded with the semantics of Go's JSON decoder, and that invalid
- * bodies are rejected with a useful message.
+ * Tests that request bodies are decoded with the semantics of Go's JSON decoder, and that invalid bodies are rejected
+ * with a useful message.
  */
 class RequestBodyDecoderTest {
     private static void assertRejected(ThrowingCallable read, String text) {
@@ -90,19 +90,14 @@ class RequestBodyDecoderTest {
         var service = service(bytes("{\"Name\":\"x\",\"Meta\":{\"a\":null},\"Tags\":[null]}"));
         assertThat(service.meta()).containsEntry("a", "");
         assertThat(service.tags()).containsExactly("");
-        var registration =
-                RequestBodyDecoder.read(
-                        bytes("{\"Node\":\"n\",\"NodeMeta\":{\"a\":null}}"),
-                        body -> body.record(CatalogRegistration.class));
+        var registration = RequestBodyDecoder.read(
+                bytes("{\"Node\":\"n\",\"NodeMeta\":{\"a\":null}}"), body -> body.record(CatalogRegistration.class));
         assertThat(registration.nodeMeta()).containsEntry("a", "");
     }
 
     @Test
     void decodesTransactionOperationsFromConsulClients() {
-        var ops =
-                txn(
-                        bytes(
-                                """
+        var ops = txn(bytes("""
                                 [null, {"KV":{"Verb":"set","Key":"k","Value":"YQ==","Flags":18446744073709551615}},
                                  {"Service":{"Verb":"get","Node":"n","Service":{"ID":"s","ContentHash":"","Datacenter":""}}},
                                  {"Check":{"Verb":"get"}}, {"Node":null}]\
@@ -112,26 +107,19 @@ class RequestBodyDecoderTest {
         assertThat(ops.get(1).kv().flags()).isEqualTo(-1);
         assertThat(ops.get(2).service().service().id()).isEqualTo("s");
         assertThat(ops.get(3).check().check().checkId()).isEmpty();
-        var check =
-                txn(bytes(
-                                """
+        var check = txn(bytes("""
                                 [{"Check":{"Verb":"set","Check":{"Definition":{"IntervalDuration":"2s"}}}}]\
-                                """))
-                        .getFirst()
-                        .check()
-                        .check();
+                                """)).getFirst().check().check();
         assertThat(check.definition().interval()).isEqualTo(Duration.ofSeconds(2));
     }
 
     /**
-     * The length limit on check IDs must also apply to checks within a service definition. A check
-     * with an overlong ID could not be deregistered, because the URL would be too long.
+     * The length limit on check IDs must also apply to checks within a service definition. A check with an overlong ID
+     * could not be deregistered, because the URL would be too long.
      */
     @Test
     void rejectsOverlongCheckIdInServiceDefinition() {
-        String json =
-                "{\"Name\":\"x\",\"Check\":{\"CheckID\":\"%s\",\"TTL\":\"10s\"}}"
-                        .formatted("c".repeat(256));
+        String json = "{\"Name\":\"x\",\"Check\":{\"CheckID\":\"%s\",\"TTL\":\"10s\"}}".formatted("c".repeat(256));
         assertThat(DefinitionValidator.validateService(service(bytes(json))))
                 .contains("Invalid check: Check name and ID are limited to 255 characters");
     }
@@ -145,10 +133,7 @@ class RequestBodyDecoderTest {
 
     @Test
     void acceptsFieldNamesInAnyCaseAndAliases() {
-        var service =
-                service(
-                        bytes(
-                                """
+        var service = service(bytes("""
                                 {"NAME": "web", "enable_tag_override": true, "tags": null, "meta": null,
                                  "tagged_addresses": {"lan": {"address": "10.0.0.9", "port": 1}},
                                  "weights": {"warning": 3},
@@ -177,10 +162,7 @@ class RequestBodyDecoderTest {
 
     @Test
     void acceptsCatalogResponseAsRegistration() {
-        var registration =
-                registration(
-                        bytes(
-                                """
+        var registration = registration(bytes("""
                                 {"Node": "n", "Address": "10.0.0.1", "Service": {"ID": "s", "Service": "s",
                                   "Proxy": {"MeshGateway": {}, "Expose": {}}, "Connect": {}, "CreateIndex": 5, "ModifyIndex": 6},
                                  "Checks": [{"CheckID": "one", "Definition": {"Interval": "5s", "IntervalDuration": "9s", "New": 1}}]}
@@ -190,14 +172,12 @@ class RequestBodyDecoderTest {
         // The Go client sends zero weights when the application has not set any.
         var unset = "{\"Node\":\"n\",\"Service\":{\"Weights\":{\"Passing\":0,\"Warning\":0}}}";
         assertThat(registration(bytes(unset)).service().weights()).isEqualTo(Weights.DEFAULT);
-        assertThat(registration.checks().getLast().definition().interval())
-                .isEqualTo(Duration.ofSeconds(5));
+        assertThat(registration.checks().getLast().definition().interval()).isEqualTo(Duration.ofSeconds(5));
     }
 
     /**
-     * Decoding a body with a huge list or map must stay cheap, so that a few requests cannot keep
-     * all CPUs busy. The test measures allocated memory instead of time, so that it is reliable on
-     * a busy host.
+     * Decoding a body with a huge list or map must stay cheap, so that a few requests cannot keep all CPUs busy. The
+     * test measures allocated memory instead of time, so that it is reliable on a busy host.
      */
     @ParameterizedTest
     @CsvSource(
@@ -242,15 +222,10 @@ class RequestBodyDecoderTest {
         assertBoundedAllocation(template, element, RequestBodyDecoderTest::txn);
     }
 
-    private static void assertBoundedAllocation(
-            String template, String element, Consumer<byte[]> reader) {
+    private static void assertBoundedAllocation(String template, String element, Consumer<byte[]> reader) {
         int elementCount = (1 << 20) / (element.length() + 1);
-        byte[] json =
-                bytes(
-                        template.formatted(
-                                IntStream.range(0, elementCount)
-                                        .mapToObj(element::formatted)
-                                        .collect(Collectors.joining(","))));
+        byte[] json = bytes(template.formatted(
+                IntStream.range(0, elementCount).mapToObj(element::formatted).collect(Collectors.joining(","))));
         var threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
         long before = threads.getCurrentThreadAllocatedBytes();
         try {
@@ -264,14 +239,9 @@ class RequestBodyDecoderTest {
 
     /** UTF-8 would encode a lone surrogate as "?", so that two IDs would share a stored key. */
     @ParameterizedTest
-    @CsvSource({
-        "a\\ud800, a\uFFFD",
-        "\\udc00\\ud800, \uFFFD\uFFFD",
-        "\\ud83d\\ude00?, \ud83d\ude00?"
-    })
+    @CsvSource({"a\\ud800, a\uFFFD", "\\udc00\\ud800, \uFFFD\uFFFD", "\\ud83d\\ude00?, \ud83d\ude00?"})
     void replacesLoneSurrogatesInRequestsAndFiles(String sent, String expected) {
-        String template =
-                """
+        String template = """
                 {"ID": "$", "Name": "$", "Tags": ["$"], "Meta": {"k": "$"},
                  "Proxy": {"Config": {"k": ["$"]}}, "Checks": [{"CheckID": "$", "TTL": "1h"}]}
                 """;
@@ -280,8 +250,7 @@ class RequestBodyDecoderTest {
 
         assertThat(service(json).id()).isEqualTo(expected);
         assertThat(service(json)).isEqualTo(service(replaced));
-        assertThat(SourceReader.parse("file", json))
-                .isEqualTo(SourceReader.parse("file", replaced));
+        assertThat(SourceReader.parse("file", json)).isEqualTo(SourceReader.parse("file", replaced));
     }
 
     private static ServiceDefinition service(byte[] json) {

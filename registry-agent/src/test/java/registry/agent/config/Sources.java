@@ -16,8 +16,8 @@ import registry.api.json.Json;
 import registry.common.net.IpNetwork;
 
 /**
- * Test fixture that writes configuration files and loads them. Paths in the returned messages are
- * relative to the test directory.
+ * Test fixture that writes configuration files and loads them. Paths in the returned messages are relative to the test
+ * directory.
  */
 final class Sources {
     private final Path directory;
@@ -52,8 +52,7 @@ final class Sources {
     }
 
     Sources mode(String name, String mode) throws IOException {
-        Files.setPosixFilePermissions(
-                directory.resolve(name), PosixFilePermissions.fromString(mode));
+        Files.setPosixFilePermissions(directory.resolve(name), PosixFilePermissions.fromString(mode));
         return this;
     }
 
@@ -92,10 +91,9 @@ final class Sources {
 
     /** Sets the host's addresses, on the interfaces {@code eth0}, {@code eth1} and so on. */
     Sources host(String... networks) {
-        addresses =
-                IntStream.range(0, networks.length)
-                        .mapToObj(n -> address("eth" + n, networks[n]))
-                        .toList();
+        addresses = IntStream.range(0, networks.length)
+                .mapToObj(n -> address("eth" + n, networks[n]))
+                .toList();
         return this;
     }
 
@@ -107,15 +105,12 @@ final class Sources {
 
     LoadedConfig load() throws ConfigException {
         var hostDefaults = new HostDefaults("here", addresses);
-        return ConfigLoader.load(
-                new ConfigSources(dev, paths, format, fragments, flags), hostDefaults);
+        return ConfigLoader.load(new ConfigSources(dev, paths, format, fragments, flags), hostDefaults);
     }
 
     LoadedConfig reload(LoadedConfig running) {
         return ConfigLoader.reload(
-                new ConfigSources(dev, paths, format, fragments, flags),
-                running,
-                new HostDefaults("here", addresses));
+                new ConfigSources(dev, paths, format, fragments, flags), running, new HostDefaults("here", addresses));
     }
 
     AgentConfig config() throws ConfigException {

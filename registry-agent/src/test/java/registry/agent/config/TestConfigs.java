@@ -6,8 +6,8 @@ import java.util.List;
 import registry.api.json.Json;
 
 /**
- * A factory of agent configurations for tests. Tests load a configuration and replace individual
- * record components by name, so they do not have to change when a new setting is added.
+ * A factory of agent configurations for tests. Tests load a configuration and replace individual record components by
+ * name, so they do not have to change when a new setting is added.
  */
 public final class TestConfigs {
     private TestConfigs() {}
@@ -21,8 +21,7 @@ public final class TestConfigs {
                 .put("bind_addr", "127.0.0.1")
                 .put("node_name", "n1");
         try {
-            return ConfigLoader.load(
-                            new ConfigSources(false, List.of(), "", List.of(settings), flags))
+            return ConfigLoader.load(new ConfigSources(false, List.of(), "", List.of(settings), flags))
                     .config();
         } catch (ConfigException e) {
             throw new IllegalArgumentException(e);
@@ -44,10 +43,7 @@ public final class TestConfigs {
             }
             @SuppressWarnings("unchecked")
             var type = (Class<T>) record.getClass();
-            var types =
-                    Arrays.stream(components)
-                            .map(RecordComponent::getType)
-                            .toArray(Class<?>[]::new);
+            var types = Arrays.stream(components).map(RecordComponent::getType).toArray(Class<?>[]::new);
             return type.getDeclaredConstructor(types).newInstance(values);
         } catch (ReflectiveOperationException e) {
             throw new IllegalStateException(e);

@@ -22,13 +22,14 @@ import registry.api.Weights;
 import registry.consul.ConsulAgentStateReader;
 
 /**
- * Tests the migration from a Consul agent's data directory: importing the registrations and the
- * node ID, and waiting for a leader.
+ * Tests the migration from a Consul agent's data directory: importing the registrations and the node ID, and waiting
+ * for a leader.
  */
 class ConsulMigrationTest {
     private static final Instant NOW = Instant.ofEpochSecond(1_800_000_000);
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     private void file(String name, String content) throws IOException {
         Path file = dir.resolve(name);
@@ -47,24 +48,19 @@ class ConsulMigrationTest {
 
     @Test
     void importsNothingFromEmptyDirectory() throws Exception {
-        assertThat(read())
-                .isEqualTo(new ConsulMigration.Registrations(List.of(), List.of(), List.of()));
+        assertThat(read()).isEqualTo(new ConsulMigration.Registrations(List.of(), List.of(), List.of()));
     }
 
     @Test
     void importsAllServiceFields() throws Exception {
-        file(
-                "services/a2e3",
-                """
+        file("services/a2e3", """
                 {"Token":"t","Source":"remote","Service":{"ID":"web-1","Service":"web","Tags":["rails"],
                  "Address":"10.0.0.7","TaggedAddresses":{"lan":{"Address":"10.0.0.8","Port":81}},
                  "Meta":{"v":"1"},"Port":8080,"Weights":{"Passing":3,"Warning":2},"EnableTagOverride":true,
                  "Proxy":{"MeshGateway":{},"Expose":{}},"Connect":{},"CreateIndex":0,"ModifyIndex":0}}
                 """);
         file("services/a2e3.tmp", "{");
-        file(
-                "services/b",
-                "{\"Source\":\"local\",\"Service\":{\"ID\":\"file\",\"Service\":\"file\"}}");
+        file("services/b", "{\"Source\":\"local\",\"Service\":{\"ID\":\"file\",\"Service\":\"file\"}}");
         assertThat(read().skipped()).isEmpty();
         ServiceDefinition web = read().services().getFirst();
         assertThat(read().services()).hasSize(1);
@@ -87,17 +83,11 @@ class ConsulMigrationTest {
         file("checks/2", check.formatted("old", "\"TTL\":60000000000"));
         file(
                 "checks/3",
-                check.formatted(
-                        "http",
-                        "\"HTTP\":\"http://x/\",\"Header\":{\"A\":[\"b\"]},\"Interval\":10000000000"));
+                check.formatted("http", "\"HTTP\":\"http://x/\",\"Header\":{\"A\":[\"b\"]},\"Interval\":10000000000"));
         file("checks/4", check.formatted("udp", "\"UDP\":\"x:1\",\"Interval\":10000000000"));
         file("checks/5", check.formatted("os", "\"OSService\":\"x\",\"Interval\":10000000000"));
-        file(
-                "checks/state/1",
-                "{\"CheckID\":\"ttl\",\"Status\":\"passing\",\"Expires\":1800000050}");
-        file(
-                "checks/state/2",
-                "{\"CheckID\":\"old\",\"Status\":\"passing\",\"Expires\":1799999999}");
+        file("checks/state/1", "{\"CheckID\":\"ttl\",\"Status\":\"passing\",\"Expires\":1800000050}");
+        file("checks/state/2", "{\"CheckID\":\"old\",\"Status\":\"passing\",\"Expires\":1799999999}");
         ConsulMigration.Registrations read = read();
         assertThat(read.checks())
                 .extracting(CheckDefinition::id, CheckDefinition::type, CheckDefinition::status)
@@ -115,25 +105,17 @@ class ConsulMigrationTest {
                     assertThat(http.kindMembers().get("Header")).hasToString("{\"A\":[\"b\"]}");
                     assertThat(http.serviceId()).isEqualTo("web-1");
                 });
-        assertThat(read.skipped())
-                .singleElement()
-                .asString()
-                .contains("OSService checks are not supported");
+        assertThat(read.skipped()).singleElement().asString().contains("OSService checks are not supported");
     }
 
     @Test
     void keepsInitialStatusOfTtlCheckOnlyUntilItExpires() throws Exception {
-        String check =
-                "{\"Check\":{\"CheckID\":\"%s\",\"Name\":\"c\",\"Status\":\"passing\"},\"ChkType\":{%s}}";
+        String check = "{\"Check\":{\"CheckID\":\"%s\",\"Name\":\"c\",\"Status\":\"passing\"},\"ChkType\":{%s}}";
         file("checks/1", check.formatted("expired", "\"TTL\":60000000000"));
         file("checks/2", check.formatted("never-updated", "\"TTL\":20000000000"));
         file("checks/4", check.formatted("new", "\"TTL\":60000000000"));
-        file(
-                "checks/3",
-                check.formatted("tcp", "\"TCP\":\"x:1\",\"TTL\":0,\"Interval\":10000000000"));
-        file(
-                "checks/state/1",
-                "{\"CheckID\":\"expired\",\"Status\":\"passing\",\"Expires\":1799999999}");
+        file("checks/3", check.formatted("tcp", "\"TCP\":\"x:1\",\"TTL\":0,\"Interval\":10000000000"));
+        file("checks/state/1", "{\"CheckID\":\"expired\",\"Status\":\"passing\",\"Expires\":1799999999}");
 
         assertThat(read().checks())
                 .extracting(CheckDefinition::id, CheckDefinition::status)
@@ -151,8 +133,7 @@ class ConsulMigrationTest {
                 "{\"Check\":{\"CheckID\":\"script\",\"Name\":\"c\"},\"ChkType\":{\"ScriptArgs\":[\"true\"],\"Interval\":10000000000}}");
         assertThat(read(true).checks()).hasSize(1);
         assertThat(read(false).checks()).isEmpty();
-        assertThat(read(false).skipped())
-                .containsExactly("check script: enable_script_checks is false");
+        assertThat(read(false).skipped()).containsExactly("check script: enable_script_checks is false");
     }
 
     @Test
@@ -185,8 +166,7 @@ class ConsulMigrationTest {
         "node-id snapshots/backup.snap registry-old/format, true, false",
         "format db/CURRENT, false, false"
     })
-    void warnsExactlyWhenConsulDataIsNotImported(String files, boolean imports, boolean warns)
-            throws Exception {
+    void warnsExactlyWhenConsulDataIsNotImported(String files, boolean imports, boolean warns) throws Exception {
         for (String name : files.split(" ", -1)) {
             file(name, "88ada96b-d328-722c-275e-3544b50d6acf");
         }

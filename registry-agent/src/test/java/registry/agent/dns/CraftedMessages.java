@@ -37,9 +37,7 @@ final class CraftedMessages {
         byte[] nsec3 = Arrays.copyOf(new byte[] {1, 0, 0, 0, 0, 20}, 26);
         int chainOffset = message.length + RECORD_HEADER_BYTES + hip.length;
         var messages = new LinkedHashMap<String, byte[]>();
-        messages.put(
-                "pointers",
-                repeat(hip, 3900, i -> pointer(i == 0 ? Header.LENGTH : chainOffset + 2 * i - 2)));
+        messages.put("pointers", repeat(hip, 3900, i -> pointer(i == 0 ? Header.LENGTH : chainOffset + 2 * i - 2)));
         messages.put("nsec", repeat(new byte[1], 230, CraftedMessages::fullBitmapWindow));
         messages.put("nsec3", repeat(nsec3, 230, CraftedMessages::fullBitmapWindow));
         messages.put("ones", repeat(new byte[0], 7800, _ -> new byte[] {-1}));
@@ -54,11 +52,13 @@ final class CraftedMessages {
         out.put(message).put((byte) 0).putShort((short) type).putShort((short) DClass.IN);
         out.putInt(0).putShort((short) data.length).put(data);
         int countOffset = 4 + 2 * section;
-        return out.putShort(countOffset, (short) (out.getShort(countOffset) + 1)).array();
+        return out.putShort(countOffset, (short) (out.getShort(countOffset) + 1))
+                .array();
     }
 
     private static byte[] repeat(byte[] prefix, int count, IntFunction<byte[]> element) {
-        var data = ByteBuffer.allocate(prefix.length + count * element.apply(0).length).put(prefix);
+        var data = ByteBuffer.allocate(prefix.length + count * element.apply(0).length)
+                .put(prefix);
         IntStream.range(0, count).mapToObj(element).forEach(data::put);
         return data.array();
     }
@@ -91,8 +91,7 @@ final class CraftedMessages {
             }
         }
         // AssertJ is not on the class path of the fuzz targets.
-        throw new AssertionError(
-                "%s of %d bytes allocated %d bytes, expected at most %d"
-                        .formatted(description, message.length, allocated, maxBytes));
+        throw new AssertionError("%s of %d bytes allocated %d bytes, expected at most %d"
+                .formatted(description, message.length, allocated, maxBytes));
     }
 }

@@ -20,13 +20,12 @@ class DnsCatalogCacheTest {
     private volatile StubCatalog catalog;
     private volatile boolean isReachable = true;
 
-    private final ServerClient servers =
-            request -> {
-                if (!isReachable) {
-                    throw ApiException.noLeader();
-                }
-                return catalog.call(request);
-            };
+    private final ServerClient servers = request -> {
+        if (!isReachable) {
+            throw ApiException.noLeader();
+        }
+        return catalog.call(request);
+    };
 
     @Test
     void clientAgentFollowsChangesAndKeepsTheLastOneInAnOutage() {
@@ -57,8 +56,8 @@ class DnsCatalogCacheTest {
 
         isReachable = false;
 
-        await().untilAsserted(() ->
-                assertThatThrownBy(() -> lookUp(cache, "db")).isInstanceOf(ApiException.class));
+        await().untilAsserted(
+                        () -> assertThatThrownBy(() -> lookUp(cache, "db")).isInstanceOf(ApiException.class));
     }
 
     private DnsCatalogCache warmCache(boolean isServer, String settings) {
@@ -70,10 +69,7 @@ class DnsCatalogCacheTest {
     }
 
     private void register(String status) {
-        catalog =
-                new StubCatalog()
-                        .node("a", "10.0.0.1", Map.of())
-                        .service("a", "db", "", 80, status);
+        catalog = new StubCatalog().node("a", "10.0.0.1", Map.of()).service("a", "db", "", 80, status);
     }
 
     private static List<DnsInstance> lookUp(DnsCatalogCache cache, String service) {

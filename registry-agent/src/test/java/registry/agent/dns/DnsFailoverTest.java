@@ -38,29 +38,28 @@ class DnsFailoverTest {
             Map.of(LOCAL, new StubCatalog(), "near", new StubCatalog(), "far", new StubCatalog());
     private final AtomicInteger failedReads = new AtomicInteger();
 
-    private final ServerClient servers =
-            new ServerClient() {
-                @Override
-                public ApiResponse call(ServerRequest request) {
-                    StubCatalog catalog = datacenters.get(request.datacenter());
-                    if (catalog == null) {
-                        throw ApiException.noPathToDatacenter();
-                    }
-                    try {
-                        synchronized (datacenters) {
-                            return catalog.call(request);
-                        }
-                    } catch (ApiException e) {
-                        failedReads.incrementAndGet();
-                        throw e;
-                    }
+    private final ServerClient servers = new ServerClient() {
+        @Override
+        public ApiResponse call(ServerRequest request) {
+            StubCatalog catalog = datacenters.get(request.datacenter());
+            if (catalog == null) {
+                throw ApiException.noPathToDatacenter();
+            }
+            try {
+                synchronized (datacenters) {
+                    return catalog.call(request);
                 }
+            } catch (ApiException e) {
+                failedReads.incrementAndGet();
+                throw e;
+            }
+        }
 
-                @Override
-                public List<String> datacenters() {
-                    return List.of("near", "far");
-                }
-            };
+        @Override
+        public List<String> datacenters() {
+            return List.of("near", "far");
+        }
+    };
 
     @ParameterizedTest
     @CsvSource({"'', ''", "'', critical", "far, ''"})
@@ -80,8 +79,7 @@ class DnsFailoverTest {
 
     @ParameterizedTest
     @CsvSource({"near, ''", "near, critical", "'', passing"})
-    void keepsCachedInstanceOfUnreachableDatacenter(String datacenter, String localStatus)
-            throws IOException {
+    void keepsCachedInstanceOfUnreachableDatacenter(String datacenter, String localStatus) throws IOException {
         DnsQueryHandler handler = handler("");
         setInstance(LOCAL, localStatus);
         setInstance(datacenter, "passing");
@@ -134,9 +132,9 @@ class DnsFailoverTest {
     /** Returns the first address of the answer, or else the response code. */
     private static String resolve(DnsQueryHandler handler) throws IOException {
         Name name = Name.fromString("web.service.any.consul.");
-        byte[] query = Message.newQuery(Record.newRecord(name, Type.A, DClass.IN)).toWire();
-        var client =
-                new DnsPeer(InetAddress.getLoopbackAddress(), InetAddress.getLoopbackAddress());
+        byte[] query =
+                Message.newQuery(Record.newRecord(name, Type.A, DClass.IN)).toWire();
+        var client = new DnsPeer(InetAddress.getLoopbackAddress(), InetAddress.getLoopbackAddress());
         var response = new Message(handler.answer(query, false, client));
         return response.getSection(Section.ANSWER).stream()
                 .map(Record::rdataToString)

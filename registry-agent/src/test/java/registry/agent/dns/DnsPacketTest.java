@@ -40,28 +40,24 @@ class DnsPacketTest {
     private static final DnsPeer CLIENT = new DnsPeer(LOOPBACK, LOOPBACK);
     private static final int[] TYPES = CraftedMessages.knownTypes();
     private static final TSIG KEY = new TSIG(TSIG.HMAC_SHA256, "key.example.", "c2VjcmV0");
-    private static final OPTRecord OPT =
-            new OPTRecord(
-                    1232,
-                    0,
-                    0,
-                    0,
-                    new CookieOption(new byte[8]),
-                    new ClientSubnetOption(32, LOOPBACK),
-                    new GenericEDNSOption(65_001, new byte[3]));
+    private static final OPTRecord OPT = new OPTRecord(
+            1232,
+            0,
+            0,
+            0,
+            new CookieOption(new byte[8]),
+            new ClientSubnetOption(32, LOOPBACK),
+            new GenericEDNSOption(65_001, new byte[3]));
 
     /** A recursor that sends a given response, and a handler that forwards to it. */
     private static final class Upstream implements AutoCloseable {
         private final int port = DnsServerTest.freePort();
         private final DatagramSocket udp = new DatagramSocket(port, LOOPBACK);
         private final ServerSocket tcp = new ServerSocket(port, 8, LOOPBACK);
-        private final DnsQueryHandler handler =
-                DnsQueryFuzzer.handler(
-                        """
+        private final DnsQueryHandler handler = DnsQueryFuzzer.handler("""
                         recursors = ["127.0.0.1:%d"]
                         dns_config { recursor_timeout = "3m" }
-                        """
-                                .formatted(port));
+                        """.formatted(port));
         private volatile byte[] response;
         private volatile byte[] lastQuery;
 
@@ -140,11 +136,8 @@ class DnsPacketTest {
         for (int type : TYPES) {
             for (int section = Section.ANSWER; section <= Section.ADDITIONAL; section++) {
                 withCostlyRecord(query.toWire(), section, type)
-                        .forEach((name, packet) ->
-                                assertBoundedAllocation(
-                                        Type.string(type) + " " + name,
-                                        packet,
-                                        () -> handler.answer(packet, tcp, CLIENT)));
+                        .forEach((name, packet) -> assertBoundedAllocation(
+                                Type.string(type) + " " + name, packet, () -> handler.answer(packet, tcp, CLIENT)));
             }
         }
     }
@@ -153,12 +146,10 @@ class DnsPacketTest {
     @CsvSource({"HIP, pointers", "NSEC, nsec", "NSEC3, nsec3", "WKS, ones"})
     void relaysCostlyResponseWithBoundedAllocation(String type, String data) throws IOException {
         Message query = query("example.", Type.A);
-        byte[] response =
-                withCostlyRecord(responseTo(query).toWire(), Section.ANSWER, Type.value(type))
-                        .get(data);
+        byte[] response = withCostlyRecord(responseTo(query).toWire(), Section.ANSWER, Type.value(type))
+                .get(data);
         try (var upstream = new Upstream()) {
-            assertBoundedAllocation(
-                    type, response, () -> upstream.relay(query, response, true, CLIENT));
+            assertBoundedAllocation(type, response, () -> upstream.relay(query, response, true, CLIENT));
             assertThat(upstream.relay(query, response, true, CLIENT)).isEqualTo(response);
         }
     }
@@ -172,8 +163,8 @@ class DnsPacketTest {
         "UPDATE, SOA,  NOTIMP,  CNAME www",
         "UPDATE, SOA,  NOTIMP,  NSEC next A RRSIG"
     })
-    void answersSignedMessageAsIfItHadOnlyQuestionAndOpt(
-            String opcode, String type, String rcode, String record) throws IOException {
+    void answersSignedMessageAsIfItHadOnlyQuestionAndOpt(String opcode, String type, String rcode, String record)
+            throws IOException {
         DnsQueryHandler handler = DnsQueryFuzzer.handler("{}");
         Message plain = query("web.service.consul.", Type.value(type));
         plain.getHeader().setOpcode(Opcode.value(opcode));
@@ -186,11 +177,10 @@ class DnsPacketTest {
             var actual = new Message(handler.answer(signed.toWire(512), tcp, CLIENT));
 
             assertThat(actual.getRcode()).isEqualTo(Rcode.value(rcode));
-            assertThat(actual.getHeader().toWire()).isEqualTo(expected.getHeader().toWire());
-            assertThat(actual.getSection(Section.ANSWER))
-                    .isEqualTo(expected.getSection(Section.ANSWER));
-            assertThat(actual.getOPT().getOptions())
-                    .containsExactly(new ClientSubnetOption(32, LOOPBACK));
+            assertThat(actual.getHeader().toWire())
+                    .isEqualTo(expected.getHeader().toWire());
+            assertThat(actual.getSection(Section.ANSWER)).isEqualTo(expected.getSection(Section.ANSWER));
+            assertThat(actual.getOPT().getOptions()).containsExactly(new ClientSubnetOption(32, LOOPBACK));
         }
     }
 
@@ -200,15 +190,14 @@ class DnsPacketTest {
         Message query = query("example.", Type.IXFR);
         query.addRecord(record("SOA ns admin 1 2 3 4 5"), Section.AUTHORITY);
         query.addRecord(OPT, Section.ADDITIONAL);
-        byte[] response =
-                responseTo(
-                                query,
-                                "MX 1 mail",
-                                "RRSIG MX 13 1 60 20300101000000 20200101000000 1 example. AAAA",
-                                "DNSKEY 257 3 13 AAAA",
-                                "NSEC next MX RRSIG NSEC CAA",
-                                "NSEC3 1 0 0 - 00000000 MX RRSIG")
-                        .toWire();
+        byte[] response = responseTo(
+                        query,
+                        "MX 1 mail",
+                        "RRSIG MX 13 1 60 20300101000000 20200101000000 1 example. AAAA",
+                        "DNSKEY 257 3 13 AAAA",
+                        "NSEC next MX RRSIG NSEC CAA",
+                        "NSEC3 1 0 0 - 00000000 MX RRSIG")
+                .toWire();
         query.setTSIG(KEY);
         try (var upstream = new Upstream()) {
             assertThat(upstream.relay(query, response, tcp, CLIENT)).isEqualTo(response);
@@ -244,8 +233,7 @@ class DnsPacketTest {
         var publicClient = new DnsPeer(InetAddress.ofLiteral("192.0.2.1"), LOOPBACK);
         try (var upstream = new Upstream()) {
             assertThat(upstream.relay(query, response, false, CLIENT)).isEqualTo(response);
-            assertThat(upstream.relay(query, response, false, publicClient))
-                    .isEqualTo(truncated.toWire());
+            assertThat(upstream.relay(query, response, false, publicClient)).isEqualTo(truncated.toWire());
         }
     }
 
@@ -273,8 +261,7 @@ class DnsPacketTest {
     void rejectsResponseToAnotherQuestion() throws IOException {
         Message query = query("example.", Type.A);
         try (var upstream = new Upstream()) {
-            for (Message other :
-                    List.of(query("another.", Type.A), query("example.", Type.MX), new Message())) {
+            for (Message other : List.of(query("another.", Type.A), query("example.", Type.MX), new Message())) {
                 byte[] answer = upstream.relay(query, responseTo(other).toWire(), false, CLIENT);
                 assertThat(new Message(answer).getRcode()).isEqualTo(Rcode.SERVFAIL);
             }

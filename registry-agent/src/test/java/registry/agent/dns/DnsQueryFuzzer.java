@@ -20,9 +20,7 @@ public final class DnsQueryFuzzer {
     static DnsQueryHandler handler(String settings) {
         return new DnsQueryHandler(
                 DnsQueryHandlerTest.config(settings),
-                new StubCatalog()
-                        .node("a", "10.0.0.1", Map.of())
-                        .service("a", "web", "", 80, "passing"),
+                new StubCatalog().node("a", "10.0.0.1", Map.of()).service("a", "web", "", 80, "passing"),
                 DnsQueryHandlerTest.metrics(),
                 new AgentCache(Clock.SYSTEM),
                 /* mayBlock= */ true);
@@ -31,10 +29,11 @@ public final class DnsQueryFuzzer {
     public static void fuzzerInitialize() throws IOException {
         Path corpus = Path.of(System.getProperty("registry.corpus"));
         for (int type : CraftedMessages.knownTypes()) {
-            byte[] query = DnsQueryHandlerTest.query("web.service.consul.", type).toWire();
+            byte[] query =
+                    DnsQueryHandlerTest.query("web.service.consul.", type).toWire();
             Files.write(corpus.resolve("seed" + type), query);
-            for (var seed :
-                    CraftedMessages.withCostlyRecord(query, Section.ADDITIONAL, type).entrySet()) {
+            for (var seed : CraftedMessages.withCostlyRecord(query, Section.ADDITIONAL, type)
+                    .entrySet()) {
                 Files.write(corpus.resolve("seed" + type + seed.getKey()), seed.getValue());
             }
         }
@@ -42,8 +41,7 @@ public final class DnsQueryFuzzer {
 
     public static void fuzzerTestOneInput(byte[] packet) {
         for (boolean tcp : new boolean[] {false, true}) {
-            CraftedMessages.assertBoundedAllocation(
-                    "a query", packet, () -> HANDLER.answer(packet, tcp, CLIENT));
+            CraftedMessages.assertBoundedAllocation("a query", packet, () -> HANDLER.answer(packet, tcp, CLIENT));
         }
     }
 }

@@ -47,22 +47,19 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
 /**
- * Tests the wire-format responses of the DNS query handler against a stub catalog. Most expected
- * responses match those of Consul 1.9.8.
+ * Tests the wire-format responses of the DNS query handler against a stub catalog. Most expected responses match those
+ * of Consul 1.9.8.
  */
 class DnsQueryHandlerTest {
     private final StubCatalog catalog = new StubCatalog();
     private final Metrics metrics = metrics();
 
     static Metrics metrics() {
-        return new Metrics(
-                new Telemetry(Duration.ofHours(1), "", "consul", true, MetricsTargets.NONE),
-                List.of());
+        return new Metrics(new Telemetry(Duration.ofHours(1), "", "consul", true, MetricsTargets.NONE), List.of());
     }
 
     private DnsQueryHandler handler(String settings) {
-        return new DnsQueryHandler(
-                config(settings), catalog, metrics, new AgentCache(Clock.SYSTEM), true);
+        return new DnsQueryHandler(config(settings), catalog, metrics, new AgentCache(Clock.SYSTEM), true);
     }
 
     static AgentConfig config(String settings) {
@@ -77,18 +74,14 @@ class DnsQueryHandlerTest {
                 .put("bind_addr", "127.0.0.1")
                 .put("node_name", "n1");
         try {
-            return ConfigLoader.load(
-                            new ConfigSources(false, List.of(), "", List.of(settings), flags))
+            return ConfigLoader.load(new ConfigSources(false, List.of(), "", List.of(settings), flags))
                     .config();
         } catch (ConfigException e) {
             throw new IllegalArgumentException(e);
         }
     }
 
-    /**
-     * A client with a public IP address. The handler limits the size of UDP responses to such
-     * clients.
-     */
+    /** A client with a public IP address. The handler limits the size of UDP responses to such clients. */
     private static final DnsPeer PUBLIC_CLIENT = client("8.8.8.8");
 
     private static DnsPeer client(String address) {
@@ -123,8 +116,8 @@ class DnsQueryHandlerTest {
     }
 
     /**
-     * Builds a query of about the given size. All questions after the first are filled with
-     * compression pointers, and each pointer refers to the previous one.
+     * Builds a query of about the given size. All questions after the first are filled with compression pointers, and
+     * each pointer refers to the previous one.
      */
     private static byte[] chain(int bytes) {
         int questions = (bytes - 19) / 6;
@@ -140,18 +133,15 @@ class DnsQueryHandlerTest {
     @Test
     void processingTimeScalesWithMessageSize() {
         DnsQueryHandler handler = handler("{}");
-        var client =
-                new DnsPeer(InetAddress.getLoopbackAddress(), InetAddress.getLoopbackAddress());
-        CpuTime.assertGrowsWithInput(
-                2_000,
-                n -> {
-                    byte[] packet = chain(n);
-                    return () -> {
-                        for (int i = 0; i < 20; i++) {
-                            handler.answer(packet, true, client);
-                        }
-                    };
-                });
+        var client = new DnsPeer(InetAddress.getLoopbackAddress(), InetAddress.getLoopbackAddress());
+        CpuTime.assertGrowsWithInput(2_000, n -> {
+            byte[] packet = chain(n);
+            return () -> {
+                for (int i = 0; i < 20; i++) {
+                    handler.answer(packet, true, client);
+                }
+            };
+        });
     }
 
     static Message query(String name, int type) throws IOException {
@@ -192,10 +182,7 @@ class DnsQueryHandlerTest {
                 .toList();
     }
 
-    /**
-     * A dual-stack host must resolve to both its IPv4 and its IPv6 address, so that IPv6-only
-     * clients can reach it.
-     */
+    /** A dual-stack host must resolve to both its IPv4 and its IPv6 address, so that IPv6-only clients can reach it. */
     @Test
     void resolvesIpv4AndIpv6ForDualStackNodes() throws IOException {
         catalog.node("lan", "10.0.0.1", Map.of())
@@ -203,12 +190,10 @@ class DnsQueryHandlerTest {
                 .service("lan", "web", "", 80, "passing")
                 .service("lan", "own", "10.0.0.9", 80, "passing");
         catalog.node("wan", "fd00::2", Map.of()).tagged("wan", "wan_ipv4", "192.0.2.2");
-        assertThat(records(udp("lan.node.consul.", Type.AAAA)))
-                .containsExactly("AAAA fd00:0:0:0:0:0:0:1");
+        assertThat(records(udp("lan.node.consul.", Type.AAAA))).containsExactly("AAAA fd00:0:0:0:0:0:0:1");
         assertThat(records(udp("lan.node.consul.", Type.A))).containsExactly("A 10.0.0.1");
         assertThat(records(udp("wan.node.consul.", Type.A))).containsExactly("A 192.0.2.2");
-        assertThat(records(udp("web.service.consul.", Type.AAAA)))
-                .containsExactly("AAAA fd00:0:0:0:0:0:0:1");
+        assertThat(records(udp("web.service.consul.", Type.AAAA))).containsExactly("AAAA fd00:0:0:0:0:0:0:1");
         assertThat(records(udp("own.service.consul.", Type.AAAA)))
                 .as("a service with its own address does not inherit the node's addresses")
                 .isEmpty();
@@ -220,8 +205,7 @@ class DnsQueryHandlerTest {
         catalog.node("n1", "10.0.0.1", Map.of())
                 .node("far", "far.example", Map.of())
                 .node("near", "n1.node.consul", Map.of());
-        DnsQueryHandler withTtl =
-                handler("{\"dns_config\": {\"node_ttl\": \"30s\", \"soa\": {\"min_ttl\": 5}}}");
+        DnsQueryHandler withTtl = handler("{\"dns_config\": {\"node_ttl\": \"30s\", \"soa\": {\"min_ttl\": 5}}}");
         for (String name : List.of("n1.node.consul.", "near.node.consul.", "none.node.consul.")) {
             assertThat(udp(withTtl, query(name, Type.A)).getHeader().getFlag(Flags.RA))
                     .as(name)
@@ -360,13 +344,9 @@ class DnsQueryHandlerTest {
         "dc, many.service.dc, NOERROR, 1",
         "dc, many.service.dc.dc, NOERROR, 1"
     })
-    void resolvesNamesWithDcLabel(String datacenter, String name, String rcode, int answers)
-            throws IOException {
+    void resolvesNamesWithDcLabel(String datacenter, String name, String rcode, int answers) throws IOException {
         registerInstances(1);
-        Message answer =
-                udp(
-                        handler("datacenter = \"%s\"".formatted(datacenter)),
-                        query(name + ".consul.", Type.A));
+        Message answer = udp(handler("datacenter = \"%s\"".formatted(datacenter)), query(name + ".consul.", Type.A));
         assertThat(Rcode.string(answer.getRcode())).isEqualTo(rcode);
         assertThat(answer.getSection(Section.ANSWER)).hasSize(answers);
     }
@@ -398,10 +378,9 @@ class DnsQueryHandlerTest {
     void dropsAdditionalRecordsOfTruncatedSrvAnswers() throws IOException {
         registerInstances(2000);
         Message answer = tcp("many.service.consul.", Type.SRV);
-        var targets =
-                answer.getSection(Section.ANSWER).stream()
-                        .map(each -> ((SRVRecord) each).getTarget())
-                        .toList();
+        var targets = answer.getSection(Section.ANSWER).stream()
+                .map(each -> ((SRVRecord) each).getTarget())
+                .toList();
         assertThat(targets).hasSizeBetween(900, 1024);
         assertThat(answer.getSection(Section.ADDITIONAL))
                 .extracting(Record::getName)
@@ -439,10 +418,12 @@ class DnsQueryHandlerTest {
     void dropsMetadataBeforeNodeAddress(int bytes) throws IOException {
         catalog.node("a", "10.0.0.1", Map.of("text", "x".repeat(bytes)));
         DnsPeer client = client("10.0.0.2");
-        var answer = new Message(handler("").answer(query("a.node.consul.", Type.A).toWire(), false, client));
+        var answer =
+                new Message(handler("").answer(query("a.node.consul.", Type.A).toWire(), false, client));
         assertThat(records(answer)).containsExactly("A 10.0.0.1");
         assertThat(answer.getHeader().getFlag(Flags.TC)).isFalse();
-        var text = new Message(handler("").answer(query("a.node.consul.", Type.TXT).toWire(), false, client));
+        var text =
+                new Message(handler("").answer(query("a.node.consul.", Type.TXT).toWire(), false, client));
         assertThat(text.getHeader().getFlag(Flags.TC)).isEqualTo(records(text).isEmpty());
     }
 
@@ -462,12 +443,7 @@ class DnsQueryHandlerTest {
         registerInstances(1);
         Message query = query("many.service.consul.", Type.A);
         query.addRecord(
-                new OPTRecord(
-                        1000,
-                        0,
-                        0,
-                        0,
-                        new ClientSubnetOption(24, InetAddress.ofLiteral("10.2.3.0"))),
+                new OPTRecord(1000, 0, 0, 0, new ClientSubnetOption(24, InetAddress.ofLiteral("10.2.3.0"))),
                 Section.ADDITIONAL);
         OPTRecord opt = udp(handler("{}"), query).getOPT();
         assertThat(opt.getPayloadSize()).isEqualTo(1000);
@@ -484,11 +460,10 @@ class DnsQueryHandlerTest {
         catalog.service("a", "web", "10.0.0.2", 80, "passing");
         catalog.service("a", "web", "10.0.0.3", 80, "warning");
         catalog.service("a", "web", "10.0.0.4", 80, "critical");
-        assertThat(udp("web.service.consul.", Type.A).getSection(Section.ANSWER)).hasSize(2);
+        assertThat(udp("web.service.consul.", Type.A).getSection(Section.ANSWER))
+                .hasSize(2);
         Message strict =
-                udp(
-                        handler("{\"dns_config\": {\"only_passing\": true}}"),
-                        query("web.service.consul.", Type.A));
+                udp(handler("{\"dns_config\": {\"only_passing\": true}}"), query("web.service.consul.", Type.A));
         assertThat(strict.getSection(Section.ANSWER))
                 .extracting(Record::rdataToString)
                 .containsExactly("10.0.0.2");
@@ -497,24 +472,19 @@ class DnsQueryHandlerTest {
     @Test
     void appliesTtlRecordLimitAndSoaSettings() throws IOException {
         registerInstances(5);
-        DnsQueryHandler handler =
-                handler(
-                        """
+        DnsQueryHandler handler = handler("""
                         {"dns_config": {"node_ttl": "7s", "a_record_limit": 2,
                          "service_ttl": {"*": "1s", "ma*": "2s", "man*": "3s"},
                          "soa": {"refresh": 1, "retry": 2, "expire": 3, "min_ttl": 4}}}
                         """);
         Message answer = udp(handler, query("many.service.consul.", Type.A));
-        assertThat(answer.getSection(Section.ANSWER))
-                .hasSize(2)
-                .allMatch(record -> record.getTTL() == 3);
+        assertThat(answer.getSection(Section.ANSWER)).hasSize(2).allMatch(record -> record.getTTL() == 3);
         assertThat(udp(handler, query("m1.node.consul.", Type.A)).getSection(Section.ANSWER))
                 .allMatch(record -> record.getTTL() == 7);
-        assertThat(
-                        udp(handler, query("none.consul.", Type.A))
-                                .getSection(Section.AUTHORITY)
-                                .getFirst()
-                                .rdataToString())
+        assertThat(udp(handler, query("none.consul.", Type.A))
+                        .getSection(Section.AUTHORITY)
+                        .getFirst()
+                        .rdataToString())
                 .matches("ns\\.consul\\. hostmaster\\.consul\\. \\d+ 1 2 3 4");
     }
 
@@ -522,9 +492,7 @@ class DnsQueryHandlerTest {
     void setsTcFlagWithEnableTruncate() throws IOException {
         registerInstances(5);
         Message answer =
-                udp(
-                        handler("{\"dns_config\": {\"enable_truncate\": true}}"),
-                        query("many.service.consul.", Type.A));
+                udp(handler("{\"dns_config\": {\"enable_truncate\": true}}"), query("many.service.consul.", Type.A));
         assertThat(answer.getHeader().getFlag(Flags.TC)).isTrue();
     }
 
@@ -532,23 +500,19 @@ class DnsQueryHandlerTest {
     void disablingCompressionKeepsSameAnswers() throws IOException {
         registerInstances(3);
         Message query = query("many.service.consul.", Type.A);
-        byte[] plain =
-                handler("{\"dns_config\": {\"disable_compression\": true}}")
-                        .answer(query.toWire(), true, PUBLIC_CLIENT);
+        byte[] plain = handler("{\"dns_config\": {\"disable_compression\": true}}")
+                .answer(query.toWire(), true, PUBLIC_CLIENT);
         byte[] compressed = handler("{}").answer(query.toWire(), true, PUBLIC_CLIENT);
         assertThat(plain.length).isGreaterThan(compressed.length);
         assertThat(new Message(plain).getSection(Section.ANSWER))
-                .containsExactlyInAnyOrderElementsOf(
-                        new Message(compressed).getSection(Section.ANSWER));
+                .containsExactlyInAnyOrderElementsOf(new Message(compressed).getSection(Section.ANSWER));
     }
 
     @Test
     void usesAltDomainInSrvTargets() throws IOException {
         registerInstances(1);
         Message answer =
-                udp(
-                        handler("{\"alt_domain\": \"corp.example.\"}"),
-                        query("many.service.corp.example.", Type.SRV));
+                udp(handler("{\"alt_domain\": \"corp.example.\"}"), query("many.service.corp.example.", Type.SRV));
         assertThat(((SRVRecord) answer.getSection(Section.ANSWER).getFirst()).getTarget())
                 .hasToString("m0.node.dc1.corp.example.");
     }
@@ -557,10 +521,7 @@ class DnsQueryHandlerTest {
     @CsvSource({"example, corp.example", "corp.example, example"})
     void servesDomainsThatAreNested(String domain, String altDomain) throws IOException {
         registerInstances(1);
-        DnsQueryHandler handler =
-                handler(
-                        "{\"domain\": \"%s\", \"alt_domain\": \"%s\"}"
-                                .formatted(domain, altDomain));
+        DnsQueryHandler handler = handler("{\"domain\": \"%s\", \"alt_domain\": \"%s\"}".formatted(domain, altDomain));
         for (String each : List.of(domain, altDomain)) {
             assertThat(records(udp(handler, query("many.service." + each + ".", Type.A))))
                     .containsExactly("A 10.1.0.0");
@@ -586,7 +547,8 @@ class DnsQueryHandlerTest {
         assertThat(records(udp("self.node.consul.", Type.A))).hasSize(1);
         assertThat(records(udp("a.node.consul.", Type.A))).hasSize(2);
         assertThat(records(udp("web.service.consul.", Type.A))).hasSize(3);
-        assertThat(tcp("web.service.consul.", Type.SRV).getSection(Section.ADDITIONAL)).hasSize(2);
+        assertThat(tcp("web.service.consul.", Type.SRV).getSection(Section.ADDITIONAL))
+                .hasSize(2);
     }
 
     @ParameterizedTest
@@ -659,8 +621,7 @@ class DnsQueryHandlerTest {
                 if (addresses > 0) {
                     assertThat(found).hasSize(addresses).allMatch(each -> each.startsWith("A "));
                 } else {
-                    assertThat(String.join(", ", found))
-                            .matches("CNAME h(.)\\.node\\.consul\\., A 10\\.0\\.0\\.\\1");
+                    assertThat(String.join(", ", found)).matches("CNAME h(.)\\.node\\.consul\\., A 10\\.0\\.0\\.\\1");
                 }
                 seen.add(found.getFirst());
             }
@@ -676,8 +637,7 @@ class DnsQueryHandlerTest {
                 .service("a", "web", "b.node.dc2.consul", 81, "passing")
                 .simulateIncompleteDiscovery();
         assertThat(records(tcp("web.service.consul.", Type.SRV)))
-                .containsExactlyInAnyOrder(
-                        "SRV 1 5 80 a.node.dc1.consul.", "SRV 1 5 81 b.node.dc2.consul.");
+                .containsExactlyInAnyOrder("SRV 1 5 80 a.node.dc1.consul.", "SRV 1 5 81 b.node.dc2.consul.");
     }
 
     @Test
@@ -689,15 +649,13 @@ class DnsQueryHandlerTest {
         texts = tcp("odd.node.consul.", Type.TXT).getSection(Section.ANSWER);
         assertThat(texts).hasSize(2);
         var bytes = new ByteArrayOutputStream();
-        ((TXTRecord) texts.getFirst())
-                .getStringsAsByteArrays()
-                .forEach(chunk -> bytes.writeBytes(chunk));
+        ((TXTRecord) texts.getFirst()).getStringsAsByteArrays().forEach(chunk -> bytes.writeBytes(chunk));
         assertThat(bytes.toString(StandardCharsets.UTF_8)).isEqualTo("a=" + value);
     }
 
     /**
-     * A name that has subdomains must not produce NXDOMAIN. Resolvers that use QNAME minimization
-     * treat NXDOMAIN as proof that no subdomains exist.
+     * A name that has subdomains must not produce NXDOMAIN. Resolvers that use QNAME minimization treat NXDOMAIN as
+     * proof that no subdomains exist.
      */
     @ParameterizedTest
     @ValueSource(
@@ -735,19 +693,12 @@ class DnsQueryHandlerTest {
     }
 
     @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "web.service.consul.",
-                "a.node.consul.",
-                "0a000001.addr.consul.",
-                "q.query.consul."
-            })
+    @ValueSource(strings = {"web.service.consul.", "a.node.consul.", "0a000001.addr.consul.", "q.query.consul."})
     void returnsNoDataForOtherRecordTypes(String name) throws IOException {
         catalog.node("a", "10.0.0.1", Map.of())
                 .service("a", "web", "", 80, "passing")
                 .query("q", "web", "");
-        for (int type :
-                new int[] {Type.DS, Type.DNSKEY, Type.HTTPS, Type.CAA, Type.MX, Type.AAAA}) {
+        for (int type : new int[] {Type.DS, Type.DNSKEY, Type.HTTPS, Type.CAA, Type.MX, Type.AAAA}) {
             Message answer = udp(name, type);
             assertThat(answer.getRcode()).isEqualTo(Rcode.NOERROR);
             assertThat(answer.getSection(Section.ANSWER)).as(Type.string(type)).isEmpty();
@@ -760,7 +711,9 @@ class DnsQueryHandlerTest {
         for (int n = 0; n < 20; n++) {
             catalog.service("a", "s" + n, "10.0.1." + n, 80, "passing");
         }
-        assertThat(udp("7.1.0.10.in-addr.arpa.", Type.PTR).getSection(Section.ANSWER).getFirst())
+        assertThat(udp("7.1.0.10.in-addr.arpa.", Type.PTR)
+                        .getSection(Section.ANSWER)
+                        .getFirst())
                 .hasToString("7.1.0.10.in-addr.arpa.\t0\tIN\tPTR\ts7.service.dc1.consul.");
         assertThat(catalog.reads()).isEqualTo(1);
     }
@@ -800,24 +753,19 @@ class DnsQueryHandlerTest {
 
     /** Returns a handler whose servers are federated with the datacenter {@code far}. */
     private DnsQueryHandler federatedHandler(StubCatalog far) {
-        var servers =
-                new ServerClient() {
-                    @Override
-                    public ApiResponse call(ServerRequest request) {
-                        return (request.datacenter().equals("far") ? far : catalog).call(request);
-                    }
+        var servers = new ServerClient() {
+            @Override
+            public ApiResponse call(ServerRequest request) {
+                return (request.datacenter().equals("far") ? far : catalog).call(request);
+            }
 
-                    @Override
-                    public List<String> datacenters() {
-                        return List.of("far");
-                    }
-                };
+            @Override
+            public List<String> datacenters() {
+                return List.of("far");
+            }
+        };
         return new DnsQueryHandler(
-                config(""),
-                new DatacenterFailoverClient(servers),
-                metrics,
-                new AgentCache(Clock.SYSTEM),
-                true);
+                config(""), new DatacenterFailoverClient(servers), metrics, new AgentCache(Clock.SYSTEM), true);
     }
 
     @ParameterizedTest
@@ -829,15 +777,12 @@ class DnsQueryHandlerTest {
         "b.db, NOERROR, ''",
         "unknown.db, NXDOMAIN, ''"
     })
-    void failsOverToNearestDatacenterWithTag(String name, String rcode, String expected)
-            throws IOException {
-        catalog.node("a", "10.1.0.1", Map.of())
-                .service("a", "db", "", 1, "passing", "replica", "a.b");
-        var far =
-                new StubCatalog()
-                        .node("b", "10.2.0.1", Map.of())
-                        .service("b", "db", "", 1, "passing", "primary")
-                        .service("b", "db", "10.2.0.2", 2, "passing", "replica");
+    void failsOverToNearestDatacenterWithTag(String name, String rcode, String expected) throws IOException {
+        catalog.node("a", "10.1.0.1", Map.of()).service("a", "db", "", 1, "passing", "replica", "a.b");
+        var far = new StubCatalog()
+                .node("b", "10.2.0.1", Map.of())
+                .service("b", "db", "", 1, "passing", "primary")
+                .service("b", "db", "10.2.0.2", 2, "passing", "replica");
 
         Message answer = udp(federatedHandler(far), query(name + ".service.any.consul.", Type.A));
 
@@ -861,9 +806,7 @@ class DnsQueryHandlerTest {
         catalog.datacenter("far").query("failover", "web", "");
         var far = new StubCatalog().datacenter("old").node("c", "10.2.0.1", Map.of());
         far.service("c", "web", "", 80, "passing");
-        far.datacenter("far")
-                .node("d", "10.2.0.2", Map.of())
-                .service("d", "api", "", 80, "passing");
+        far.datacenter("far").node("d", "10.2.0.2", Map.of()).service("d", "api", "", 80, "passing");
 
         assertThat(records(udp(federatedHandler(far), query(name + ".consul.", Type.SRV))))
                 .containsExactly("SRV 1 5 80 " + target + ".consul.");

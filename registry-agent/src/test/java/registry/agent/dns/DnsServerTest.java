@@ -67,8 +67,8 @@ class DnsServerTest {
     }
 
     /**
-     * Returns a port that is free for both UDP and TCP. The port is below the ephemeral range and
-     * above the ranges that other test classes use, so that a concurrent test cannot take it.
+     * Returns a port that is free for both UDP and TCP. The port is below the ephemeral range and above the ranges that
+     * other test classes use, so that a concurrent test cannot take it.
      */
     static int freePort() throws IOException {
         while (true) {
@@ -85,21 +85,15 @@ class DnsServerTest {
     private int start(String settings, ServerClient catalog) throws IOException {
         int port = freePort();
         String all = "{\"ports\": {\"dns\": " + port + "}" + settings + "}";
-        var server =
-                new DnsServer(
-                        DnsQueryHandlerTest.config(all, isServer),
-                        catalog,
-                        () -> token,
-                        DnsQueryHandlerTest.metrics());
+        var server = new DnsServer(
+                DnsQueryHandlerTest.config(all, isServer), catalog, () -> token, DnsQueryHandlerTest.metrics());
         opened.add(server);
         server.start();
         return port;
     }
 
     private static StubCatalog catalog() {
-        return new StubCatalog()
-                .node("a", "10.0.0.1", Map.of())
-                .service("a", "web", "", 80, "passing");
+        return new StubCatalog().node("a", "10.0.0.1", Map.of()).service("a", "web", "", 80, "passing");
     }
 
     private static Message query(int port, boolean tcp, String name, int type) throws Exception {
@@ -112,15 +106,16 @@ class DnsServerTest {
     }
 
     private static List<String> answers(Message message) {
-        return message.getSection(Section.ANSWER).stream().map(Record::rdataToString).toList();
+        return message.getSection(Section.ANSWER).stream()
+                .map(Record::rdataToString)
+                .toList();
     }
 
     @Test
     void answersOverUdpAndTcp() throws Exception {
         int port = start("", catalog());
         for (boolean tcp : new boolean[] {false, true}) {
-            assertThat(answers(query(port, tcp, "web.service.consul.", Type.A)))
-                    .containsExactly("10.0.0.1");
+            assertThat(answers(query(port, tcp, "web.service.consul.", Type.A))).containsExactly("10.0.0.1");
             assertThat(answers(query(port, tcp, "1.0.0.10.in-addr.arpa.", Type.PTR)))
                     .containsExactly("a.node.dc1.consul.");
         }
@@ -143,16 +138,15 @@ class DnsServerTest {
         start("", catalog());
         DnsServer server = opened.getFirst();
         var outOfFileDescriptors = new AtomicBoolean(true);
-        try (var listener =
-                new ServerSocket(0, 1, InetAddress.getLoopbackAddress()) {
-                    @Override
-                    public Socket accept() throws IOException {
-                        if (outOfFileDescriptors.get()) {
-                            throw new IOException("Too many open files");
-                        }
-                        return super.accept();
-                    }
-                }) {
+        try (var listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress()) {
+            @Override
+            public Socket accept() throws IOException {
+                if (outOfFileDescriptors.get()) {
+                    throw new IOException("Too many open files");
+                }
+                return super.accept();
+            }
+        }) {
             Thread acceptor = Thread.ofPlatform().daemon().start(() -> server.accept(listener));
             await().until(() -> acceptor.getState() == Thread.State.TIMED_WAITING);
 
@@ -167,11 +161,11 @@ class DnsServerTest {
     @Test
     void respondsFromQueriedAddress() throws Exception {
         int port = start(", \"addresses\": {\"dns\": \"0.0.0.0\"}", catalog());
-        byte[] question = DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
-        List<InetAddress> addresses =
-                NetworkInterface.networkInterfaces()
-                        .flatMap(NetworkInterface::inetAddresses)
-                        .toList();
+        byte[] question =
+                DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
+        List<InetAddress> addresses = NetworkInterface.networkInterfaces()
+                .flatMap(NetworkInterface::inetAddresses)
+                .toList();
         assertThat(addresses).contains(InetAddress.ofLiteral("127.0.0.1"));
         for (InetAddress address : addresses) {
             try (var client = new DatagramSocket()) {
@@ -198,25 +192,20 @@ class DnsServerTest {
     @Test
     void reportsAddressWhenPortIsInUse() throws Exception {
         int port = start("", catalog());
-        var second =
-                new DnsServer(
-                        DnsQueryHandlerTest.config("{\"ports\": {\"dns\": " + port + "}}"),
-                        catalog(),
-                        () -> token,
-                        DnsQueryHandlerTest.metrics());
+        var second = new DnsServer(
+                DnsQueryHandlerTest.config("{\"ports\": {\"dns\": " + port + "}}"),
+                catalog(),
+                () -> token,
+                DnsQueryHandlerTest.metrics());
         opened.add(second);
         assertThatThrownBy(second::start)
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("dns: listen udp 127.0.0.1:" + port);
-        var everywhere =
-                new DnsServer(
-                        DnsQueryHandlerTest.config(
-                                "{\"client_addr\": \"0.0.0.0\", \"ports\": {\"dns\": "
-                                        + port
-                                        + "}}"),
-                        catalog(),
-                        () -> token,
-                        DnsQueryHandlerTest.metrics());
+        var everywhere = new DnsServer(
+                DnsQueryHandlerTest.config("{\"client_addr\": \"0.0.0.0\", \"ports\": {\"dns\": " + port + "}}"),
+                catalog(),
+                () -> token,
+                DnsQueryHandlerTest.metrics());
         opened.add(everywhere);
         assertThatThrownBy(everywhere::start)
                 .hasMessage(
@@ -229,14 +218,11 @@ class DnsServerTest {
         int port = start("", catalog());
         try (var socket = new DatagramSocket()) {
             for (byte[] garbage : List.of(new byte[0], new byte[] {1, 2, 3}, new byte[600])) {
-                socket.send(
-                        new DatagramPacket(
-                                garbage, garbage.length, new InetSocketAddress("127.0.0.1", port)));
+                socket.send(new DatagramPacket(garbage, garbage.length, new InetSocketAddress("127.0.0.1", port)));
             }
-            byte[] good = DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
-            socket.send(
-                    new DatagramPacket(
-                            good, good.length, new InetSocketAddress("127.0.0.1", port)));
+            byte[] good =
+                    DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
+            socket.send(new DatagramPacket(good, good.length, new InetSocketAddress("127.0.0.1", port)));
             var answer = new DatagramPacket(new byte[512], 512);
             socket.setSoTimeout(WAIT_MILLIS);
             socket.receive(answer);
@@ -247,9 +233,7 @@ class DnsServerTest {
         }
     }
 
-    /**
-     * An in-memory catalog that delays each read and records the peak number of concurrent readers.
-     */
+    /** An in-memory catalog that delays each read and records the peak number of concurrent readers. */
     private static final class SlowCatalog implements ServerClient {
         private final StubCatalog catalog = catalog();
         private final AtomicInteger readers = new AtomicInteger();
@@ -297,8 +281,8 @@ class DnsServerTest {
             var out = new DataOutputStream(socket.getOutputStream());
             var in = new DataInputStream(socket.getInputStream());
             for (int i = 0; i < 3; i++) {
-                byte[] question =
-                        DnsQueryHandlerTest.query("web.service.consul.", Type.SRV).toWire();
+                byte[] question = DnsQueryHandlerTest.query("web.service.consul.", Type.SRV)
+                        .toWire();
                 out.writeShort(question.length);
                 out.write(question);
                 var answer = new byte[in.readUnsignedShort()];
@@ -311,16 +295,14 @@ class DnsServerTest {
 
     @Test
     void triesNextRecursorWhenFirstRefuses() throws Exception {
-        int other =
-                start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
+        int other = start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
         // The first recursor responds with REFUSED, because it has no recursors itself.
         int refusing = start("", catalog());
-        int port =
-                start(
-                        (", \"recursors\": [\"127.0.0.1:%d\", \"127.0.0.1:%d\"],"
-                                        + " \"dns_config\": {\"recursor_timeout\": \"30s\"}")
-                                .formatted(refusing, other),
-                        catalog().node("ext", "b.node.other", Map.of()));
+        int port = start(
+                (", \"recursors\": [\"127.0.0.1:%d\", \"127.0.0.1:%d\"],"
+                                + " \"dns_config\": {\"recursor_timeout\": \"30s\"}")
+                        .formatted(refusing, other),
+                catalog().node("ext", "b.node.other", Map.of()));
         for (boolean tcp : new boolean[] {false, true}) {
             Message answer = query(port, tcp, "b.node.other.", Type.A);
             assertThat(answers(answer)).containsExactly("10.0.0.2");
@@ -332,16 +314,13 @@ class DnsServerTest {
 
     @Test
     void forwardsReverseLookupWhileCatalogIsUnavailable() throws Exception {
-        int other =
-                start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
+        int other = start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
         StubCatalog unavailable = catalog();
         unavailable.down();
-        int port =
-                start(
-                        (", \"recursors\": [\"127.0.0.1:%d\"],"
-                                        + " \"dns_config\": {\"recursor_timeout\": \"30s\"}")
-                                .formatted(other),
-                        unavailable);
+        int port = start(
+                (", \"recursors\": [\"127.0.0.1:%d\"]," + " \"dns_config\": {\"recursor_timeout\": \"30s\"}")
+                        .formatted(other),
+                unavailable);
 
         assertThat(answers(query(port, false, "2.0.0.10.in-addr.arpa.", Type.PTR)))
                 .containsExactly("b.node.dc1.other.");
@@ -352,25 +331,22 @@ class DnsServerTest {
     /** Catalog queries that wait for unresponsive servers must not block recursive queries. */
     @Test
     void blockedCatalogQueriesDoNotStarveRecursion() throws Exception {
-        int other =
-                start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
+        int other = start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
         var waiting = new AtomicInteger();
-        var silent =
-                new ServerClient() {
-                    @Override
-                    public ApiResponse call(ServerRequest request) throws InterruptedException {
-                        waiting.incrementAndGet();
-                        new CountDownLatch(1).await();
-                        throw new IllegalStateException();
-                    }
-                };
+        var silent = new ServerClient() {
+            @Override
+            public ApiResponse call(ServerRequest request) throws InterruptedException {
+                waiting.incrementAndGet();
+                new CountDownLatch(1).await();
+                throw new IllegalStateException();
+            }
+        };
         int port = start(", \"recursors\": [\"127.0.0.1:%d\"]".formatted(other), silent);
         exhaustCatalogQuota(port, waiting);
         // Retry, because the kernel drops the query if the flood still fills the receive buffer.
         await().ignoreExceptions()
-                .untilAsserted(() ->
-                        assertThat(answers(query(port, false, "b.node.other.", Type.A)))
-                                .containsExactly("10.0.0.2"));
+                .untilAsserted(() -> assertThat(answers(query(port, false, "b.node.other.", Type.A)))
+                        .containsExactly("10.0.0.2"));
     }
 
     @Test
@@ -378,24 +354,22 @@ class DnsServerTest {
         StubCatalog catalog = catalog();
         var isReachable = new AtomicBoolean(true);
         var waiting = new AtomicInteger();
-        var servers =
-                new ServerClient() {
-                    @Override
-                    public ApiResponse call(ServerRequest request) throws InterruptedException {
-                        if (!isReachable.get()) {
-                            waiting.incrementAndGet();
-                            new CountDownLatch(1).await();
-                        }
-                        return catalog.call(request);
-                    }
+        var servers = new ServerClient() {
+            @Override
+            public ApiResponse call(ServerRequest request) throws InterruptedException {
+                if (!isReachable.get()) {
+                    waiting.incrementAndGet();
+                    new CountDownLatch(1).await();
+                }
+                return catalog.call(request);
+            }
 
-                    // Ignore the timeout, which would free the quota.
-                    @Override
-                    public ApiResponse call(ServerRequest request, Duration timeout)
-                            throws InterruptedException {
-                        return call(request);
-                    }
-                };
+            // Ignore the timeout, which would free the quota.
+            @Override
+            public ApiResponse call(ServerRequest request, Duration timeout) throws InterruptedException {
+                return call(request);
+            }
+        };
         isServer = false;
         int port = start(", \"dns_config\": {\"use_cache\": true}", servers);
         assertThat(answers(query(port, false, "a.node.consul.", Type.A))).hasSize(1);
@@ -404,25 +378,23 @@ class DnsServerTest {
         exhaustCatalogQuota(port, waiting);
 
         await().ignoreExceptions()
-                .untilAsserted(() ->
-                        assertThat(answers(query(port, false, "a.node.consul.", Type.A)))
-                                .containsExactly("10.0.0.1"));
+                .untilAsserted(() -> assertThat(answers(query(port, false, "a.node.consul.", Type.A)))
+                        .containsExactly("10.0.0.1"));
     }
 
     private static void exhaustCatalogQuota(int port, AtomicInteger waiting) throws Exception {
-        byte[] question = DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
+        byte[] question =
+                DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
         var address = new InetSocketAddress("127.0.0.1", port);
         try (var client = new DatagramSocket()) {
             // The quota is exhausted when further queries no longer reach the servers.
             var previous = new AtomicInteger();
-            await().during(Duration.ofMillis(500))
-                    .until(() -> {
-                        for (int n = 0; n < 300; n++) {
-                            client.send(new DatagramPacket(question, question.length, address));
-                        }
-                        return waiting.get() > 0
-                                && waiting.get() == previous.getAndSet(waiting.get());
-                    });
+            await().during(Duration.ofMillis(500)).until(() -> {
+                for (int n = 0; n < 300; n++) {
+                    client.send(new DatagramPacket(question, question.length, address));
+                }
+                return waiting.get() > 0 && waiting.get() == previous.getAndSet(waiting.get());
+            });
         }
     }
 
@@ -432,8 +404,7 @@ class DnsServerTest {
         private final AtomicInteger waiting = new AtomicInteger();
 
         @Override
-        public ApiResponse call(ServerRequest request, Duration timeout)
-                throws InterruptedException {
+        public ApiResponse call(ServerRequest request, Duration timeout) throws InterruptedException {
             return call(request);
         }
 
@@ -458,7 +429,8 @@ class DnsServerTest {
     void evictedConnectionStopsWaitingForServers() throws Exception {
         var silent = new SilentServers();
         int port = start("", silent);
-        byte[] question = DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
+        byte[] question =
+                DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
 
         for (int n = 0; n < 2 * DnsServer.MAX_CONNECTIONS; n++) {
             try (var socket = new Socket("127.0.0.1", port)) {
@@ -467,19 +439,13 @@ class DnsServerTest {
             }
         }
 
-        await().untilAsserted(() ->
-                assertThat(silent.waiting.get()).isBetween(1, DnsServer.MAX_CONNECTIONS));
+        await().untilAsserted(() -> assertThat(silent.waiting.get()).isBetween(1, DnsServer.MAX_CONNECTIONS));
     }
 
     @Test
     void interruptEndsWaitForAnotherReverseLookup() throws Exception {
         var silent = new SilentServers();
-        var cache =
-                new DnsCatalogCache(
-                        silent,
-                        DnsQueryHandlerTest.config("{}"),
-                        new AgentCache(Clock.SYSTEM),
-                        true);
+        var cache = new DnsCatalogCache(silent, DnsQueryHandlerTest.config("{}"), new AgentCache(Clock.SYSTEM), true);
         Thread first = Thread.startVirtualThread(new FutureTask<>(cache::serviceAddresses));
         silent.awaitCall();
         var second = new FutureTask<>(cache::serviceAddresses);
@@ -494,34 +460,25 @@ class DnsServerTest {
     @Test
     void concurrentReverseLookupsUseTheirOwnTokens() throws Exception {
         var release = new CountDownLatch(1);
-        var servers =
-                new ServerClient() {
-                    @Override
-                    public ApiResponse call(ServerRequest request, Duration timeout)
-                            throws InterruptedException {
-                        return call(request);
-                    }
+        var servers = new ServerClient() {
+            @Override
+            public ApiResponse call(ServerRequest request, Duration timeout) throws InterruptedException {
+                return call(request);
+            }
 
-                    @Override
-                    public ApiResponse call(ServerRequest request) throws InterruptedException {
-                        release.await();
-                        return catalog()
-                                .service("a", request.token(), "10.0.1.1", 80, "passing")
-                                .call(request);
-                    }
-                };
-        var cache =
-                new DnsCatalogCache(
-                        servers,
-                        DnsQueryHandlerTest.config("{}"),
-                        new AgentCache(Clock.SYSTEM),
-                        true);
+            @Override
+            public ApiResponse call(ServerRequest request) throws InterruptedException {
+                release.await();
+                return catalog()
+                        .service("a", request.token(), "10.0.1.1", 80, "passing")
+                        .call(request);
+            }
+        };
+        var cache = new DnsCatalogCache(servers, DnsQueryHandlerTest.config("{}"), new AgentCache(Clock.SYSTEM), true);
         List<String> tokens = List.of("old", "old", "new");
         var lookups = new ArrayList<Future<Map<String, String>>>();
         for (String secret : tokens) {
-            var lookup =
-                    new FutureTask<Map<String, String>>(
-                            () -> TokenContext.as(secret, cache::serviceAddresses));
+            var lookup = new FutureTask<Map<String, String>>(() -> TokenContext.as(secret, cache::serviceAddresses));
             lookups.add(lookup);
             Thread thread = Thread.ofPlatform().daemon().start(lookup);
             await().until(() -> thread.getState() == Thread.State.WAITING);
@@ -543,16 +500,14 @@ class DnsServerTest {
     }
 
     private void assertForwardingLoopIsBroken() throws Exception {
-        int good =
-                start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
+        int good = start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
         try (var proxy = new DatagramSocket(0, InetAddress.getLoopbackAddress());
                 var client = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
-            int port =
-                    start(
-                            (", \"recursors\": [\"127.0.0.1:%d\", \"127.0.0.1:%d\"],"
-                                            + " \"dns_config\": {\"recursor_timeout\": \"1s\"}")
-                                    .formatted(proxy.getLocalPort(), good),
-                            catalog());
+            int port = start(
+                    (", \"recursors\": [\"127.0.0.1:%d\", \"127.0.0.1:%d\"],"
+                                    + " \"dns_config\": {\"recursor_timeout\": \"1s\"}")
+                            .formatted(proxy.getLocalPort(), good),
+                    catalog());
             var server = new InetSocketAddress("127.0.0.1", port);
             byte[] question = DnsQueryHandlerTest.query("B.node.other.", Type.A).toWire();
             client.send(new DatagramPacket(question, question.length, server));
@@ -574,11 +529,10 @@ class DnsServerTest {
     @Test
     void returnsServfailWhenNoRecursorResponds() throws Exception {
         int unusedPort = freePort();
-        int port =
-                start(
-                        ", \"recursors\": [\"127.0.0.1:%d\"], \"dns_config\": {\"recursor_timeout\": \"300ms\"}"
-                                .formatted(unusedPort),
-                        catalog());
+        int port = start(
+                ", \"recursors\": [\"127.0.0.1:%d\"], \"dns_config\": {\"recursor_timeout\": \"300ms\"}"
+                        .formatted(unusedPort),
+                catalog());
         assertThat(query(port, false, "example.com.", Type.A).getRcode()).isEqualTo(Rcode.SERVFAIL);
         assertThat(answers(query(port, false, "web.service.consul.", Type.A))).hasSize(1);
     }
@@ -593,27 +547,25 @@ class DnsServerTest {
         "a.node.far.consul., true"
     })
     void answersWithCurrentToken(String name, boolean tcp) throws Exception {
-        Map<String, String> addresses =
-                Map.of("", "10.0.0.1", "first", "10.0.0.2", "second", "10.0.0.3");
-        var servers =
-                new ServerClient() {
-                    @Override
-                    public ApiResponse call(ServerRequest request) throws InterruptedException {
-                        if (request.minIndex() > 0 || request.route() == AclEndpoint.GRANT) {
-                            // Background refreshes never complete.
-                            new Semaphore(0).acquire();
-                        }
-                        return new StubCatalog()
-                                .node("a", addresses.get(request.token()), Map.of())
-                                .service("a", "web", "", 80, "passing")
-                                .call(request);
-                    }
+        Map<String, String> addresses = Map.of("", "10.0.0.1", "first", "10.0.0.2", "second", "10.0.0.3");
+        var servers = new ServerClient() {
+            @Override
+            public ApiResponse call(ServerRequest request) throws InterruptedException {
+                if (request.minIndex() > 0 || request.route() == AclEndpoint.GRANT) {
+                    // Background refreshes never complete.
+                    new Semaphore(0).acquire();
+                }
+                return new StubCatalog()
+                        .node("a", addresses.get(request.token()), Map.of())
+                        .service("a", "web", "", 80, "passing")
+                        .call(request);
+            }
 
-                    @Override
-                    public List<String> datacenters() {
-                        return List.of("far");
-                    }
-                };
+            @Override
+            public List<String> datacenters() {
+                return List.of("far");
+            }
+        };
         int port = start("", servers);
 
         for (String next : List.of("", "first", "second", "first", "")) {

@@ -34,10 +34,7 @@ class RecursorsTest {
         return new DnsPacket(DnsQueryHandlerTest.query(name, Type.A).toWire());
     }
 
-    /**
-     * Runs a fake recursor that responds to queries for {@code good.example} and ignores all
-     * others.
-     */
+    /** Runs a fake recursor that responds to queries for {@code good.example} and ignores all others. */
     private static void serve(DatagramSocket socket) {
         var packet = new DatagramPacket(new byte[512], 512);
         try {
@@ -58,43 +55,40 @@ class RecursorsTest {
     }
 
     /**
-     * Waits until the fake recursor has read the queries in its receive buffer. The kernel drops
-     * further queries while that buffer is full.
+     * Waits until the fake recursor has read the queries in its receive buffer. The kernel drops further queries while
+     * that buffer is full.
      */
     private static void awaitReceiveBufferDrained(DatagramSocket recursor) throws IOException {
         byte[] query = DnsQueryHandlerTest.query("good.example.", Type.A).toWire();
         try (var probe = new DatagramSocket()) {
             probe.connect(recursor.getLocalSocketAddress());
             probe.setSoTimeout(100);
-            await().ignoreException(SocketTimeoutException.class)
-                    .until(() -> {
-                        probe.send(new DatagramPacket(query, query.length));
-                        probe.receive(new DatagramPacket(new byte[512], 512));
-                        return true;
-                    });
+            await().ignoreException(SocketTimeoutException.class).until(() -> {
+                probe.send(new DatagramPacket(query, query.length));
+                probe.receive(new DatagramPacket(new byte[512], 512));
+                return true;
+            });
         }
     }
 
     /**
-     * One client floods the agent with queries that the recursor never answers. Queries from other
-     * clients must still be resolved.
+     * One client floods the agent with queries that the recursor never answers. Queries from other clients must still
+     * be resolved.
      */
     @Test
     void evictsPendingQueriesOfBusiestClient() throws Exception {
         try (var socket = new DatagramSocket(0, InetAddress.getLoopbackAddress());
                 var threads = Executors.newVirtualThreadPerTaskExecutor()) {
             threads.execute(() -> serve(socket));
-            var recursors =
-                    new Recursors(
-                            List.of((InetSocketAddress) socket.getLocalSocketAddress()),
-                            false,
-                            Duration.ofSeconds(60));
+            var recursors = new Recursors(
+                    List.of((InetSocketAddress) socket.getLocalSocketAddress()), false, Duration.ofSeconds(60));
             for (boolean equal : new boolean[] {true, false}) {
                 var finished = new AtomicInteger();
                 for (int n = 0; n < QUESTIONS; n++) {
                     DnsPacket question = query((equal ? "same" : n) + ".example.");
                     threads.execute(() -> {
-                        assertThat(recursors.resolve(question, false, BUSY_CLIENT)).isNull();
+                        assertThat(recursors.resolve(question, false, BUSY_CLIENT))
+                                .isNull();
                         finished.incrementAndGet();
                     });
                 }
@@ -113,14 +107,13 @@ class RecursorsTest {
         Message unvalidated = plain.clone();
         unvalidated.getHeader().setFlag(Flags.CD);
         var queries = new ArrayList<>(List.of(plain, unvalidated));
-        for (OPTRecord opt :
-                List.of(
-                        new OPTRecord(512, 0, 0),
-                        new OPTRecord(4096, 0, 0),
-                        new OPTRecord(512, 0, 0, ExtendedFlags.DO),
-                        new OPTRecord(512, 0, 0, 0, new CookieOption(new byte[8])),
-                        new OPTRecord(512, 0, 0, 0, new ClientSubnetOption(32, BUSY_CLIENT)),
-                        new OPTRecord(512, 0, 0, 0, new ClientSubnetOption(32, OTHER_CLIENT)))) {
+        for (OPTRecord opt : List.of(
+                new OPTRecord(512, 0, 0),
+                new OPTRecord(4096, 0, 0),
+                new OPTRecord(512, 0, 0, ExtendedFlags.DO),
+                new OPTRecord(512, 0, 0, 0, new CookieOption(new byte[8])),
+                new OPTRecord(512, 0, 0, 0, new ClientSubnetOption(32, BUSY_CLIENT)),
+                new OPTRecord(512, 0, 0, 0, new ClientSubnetOption(32, OTHER_CLIENT)))) {
             queries.add(plain.clone());
             queries.getLast().addRecord(opt, Section.ADDITIONAL);
         }
@@ -131,9 +124,7 @@ class RecursorsTest {
             var threads = new ArrayList<Thread>();
             for (Message query : queries) {
                 var parsed = new DnsPacket(query.toWire());
-                threads.add(
-                        Thread.startVirtualThread(
-                                () -> recursors.resolve(parsed, false, BUSY_CLIENT)));
+                threads.add(Thread.startVirtualThread(() -> recursors.resolve(parsed, false, BUSY_CLIENT)));
                 var packet = new DatagramPacket(new byte[512], 512);
                 silent.receive(packet);
                 assertThat(new Message(packet.getData()).getOPT()).isEqualTo(query.getOPT());

@@ -66,43 +66,34 @@ final class StubCatalog implements ServerClient {
     StubCatalog tagged(String node, String tag, String address) {
         nodes.computeIfPresent(
                 node,
-                (_, old) ->
-                        new Node(
-                                "",
-                                old.node(),
-                                old.address(),
-                                "dc1",
-                                new TreeMap<>(Map.of(tag, address)),
-                                old.meta(),
-                                null,
-                                1,
-                                1));
+                (_, old) -> new Node(
+                        "",
+                        old.node(),
+                        old.address(),
+                        "dc1",
+                        new TreeMap<>(Map.of(tag, address)),
+                        old.meta(),
+                        null,
+                        1,
+                        1));
         return this;
     }
 
     /** Registers a service instance on an existing node. */
-    StubCatalog service(
-            String node, String name, String address, int port, String status, String... tags) {
+    StubCatalog service(String node, String name, String address, int port, String status, String... tags) {
         index++;
-        var service =
-                Json.read(
-                        Json.write(
-                                Map.of(
-                                        "ID", name + port,
-                                        "Service", name,
-                                        "Tags", tags,
-                                        "Address", address,
-                                        "Port", port,
-                                        "Weights", new Weights(5, 2))),
-                        NodeService.class);
-        var check =
-                Json.read(
-                        Json.write(Map.of("Node", node, "CheckID", "c", "Status", status)),
-                        HealthCheck.class);
+        var service = Json.read(
+                Json.write(Map.of(
+                        "ID", name + port,
+                        "Service", name,
+                        "Tags", tags,
+                        "Address", address,
+                        "Port", port,
+                        "Weights", new Weights(5, 2))),
+                NodeService.class);
+        var check = Json.read(Json.write(Map.of("Node", node, "CheckID", "c", "Status", status)), HealthCheck.class);
         services.computeIfAbsent(name, _ -> new ArrayList<>())
-                .add(
-                        new ServiceEntry(
-                                nodes.get(node.toLowerCase(Locale.ROOT)), service, List.of(check)));
+                .add(new ServiceEntry(nodes.get(node.toLowerCase(Locale.ROOT)), service, List.of(check)));
         return this;
     }
 
@@ -113,10 +104,7 @@ final class StubCatalog implements ServerClient {
         return this;
     }
 
-    /**
-     * Adds a prepared query that returns all instances of a service in order, regardless of their
-     * health.
-     */
+    /** Adds a prepared query that returns all instances of a service in order, regardless of their health. */
     StubCatalog query(String name, String service, String ttl) {
         queries.put(
                 name,
@@ -132,10 +120,7 @@ final class StubCatalog implements ServerClient {
         return this;
     }
 
-    /**
-     * Returns the number of requests to {@code /v1/internal/ui/nodes}, which lists all service
-     * instances.
-     */
+    /** Returns the number of requests to {@code /v1/internal/ui/nodes}, which lists all service instances. */
     int reads() {
         return reads.get();
     }
@@ -163,9 +148,8 @@ final class StubCatalog implements ServerClient {
     private List<ServiceEntry> instances(ServerRequest request) {
         return services.getOrDefault(request.name(), List.of()).stream()
                 .filter(entry -> entry.service().tags().containsAll(request.all("tag")))
-                .filter(entry ->
-                        !request.has("passing")
-                                || entry.checks().getFirst().status().equals(HealthCheck.PASSING))
+                .filter(entry -> !request.has("passing")
+                        || entry.checks().getFirst().status().equals(HealthCheck.PASSING))
                 .toList();
     }
 
@@ -173,7 +157,7 @@ final class StubCatalog implements ServerClient {
         return switch (request.route().name()) {
             case "GET /v1/health/service/" -> instances(request);
             case "GET /v1/query" ->
-                    queries.keySet().stream().map(name -> Map.of("Name", name)).toList();
+                queries.keySet().stream().map(name -> Map.of("Name", name)).toList();
             case "GET /v1/query/*/execute" -> queries.get(request.name());
             case "GET /v1/catalog/node/" -> {
                 var body = new HashMap<String, Object>();
@@ -197,10 +181,7 @@ final class StubCatalog implements ServerClient {
         return listed;
     }
 
-    /**
-     * Returns this catalog for the remote datacenter {@code far} while it is up, and throws
-     * otherwise.
-     */
+    /** Returns this catalog for the remote datacenter {@code far} while it is up, and throws otherwise. */
     @Override
     public ServerClient in(String datacenter) {
         if (up && datacenter.equals("far")) {

@@ -33,13 +33,12 @@ class WanAddressesTest {
             var node = Map.of("Node", "a", "Address", address, "TaggedAddresses", tagged);
             var ofService = new HashMap<String, Object>();
             tagged.forEach((tag, ip) -> ofService.put(tag, Map.of("Address", ip)));
-            var service =
-                    Map.of(
-                            "Service", request.name(),
-                            "Tags", List.of(),
-                            "Weights", Map.of("Passing", 1),
-                            "Address", request.name().equals("own") ? address : "",
-                            "TaggedAddresses", request.name().equals("own") ? ofService : Map.of());
+            var service = Map.of(
+                    "Service", request.name(),
+                    "Tags", List.of(),
+                    "Weights", Map.of("Passing", 1),
+                    "Address", request.name().equals("own") ? address : "",
+                    "TaggedAddresses", request.name().equals("own") ? ofService : Map.of());
             var entry = Map.of("Node", node, "Service", service, "Checks", List.of());
             Object body = request.route() == CatalogEndpoint.NODE ? entry : List.of(entry);
             return ApiResponse.json(Json.write(body)).withIndex(1);
@@ -52,9 +51,7 @@ class WanAddressesTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            textBlock =
-                    """
+    @CsvSource(textBlock = """
                     # translates, datacenter, address, tagged addresses, A, AAAA
                     true,  dc2, 10.0.0.1, wan_ipv4=192.0.2.1 lan_ipv6=fd00::1 wan_ipv6=2001:db8::1, 192.0.2.1, 2001:db8::1
                     true,  dc1, 10.0.0.1, wan_ipv4=192.0.2.1 lan_ipv6=fd00::1 wan_ipv6=2001:db8::1, 10.0.0.1,  fd00::1
@@ -64,39 +61,28 @@ class WanAddressesTest {
                     true,  dc2, 10.0.0.1, wan=192.0.2.1 wan_ipv4=10.0.0.1 wan_ipv6=2001:db8::1, 192.0.2.1, 2001:db8::1
                     """)
     void returnsWanAddressesOnlyForAnotherDatacenter(
-            boolean translates,
-            String datacenter,
-            String address,
-            String tags,
-            String v4,
-            String v6)
+            boolean translates, String datacenter, String address, String tags, String v4, String v6)
             throws IOException {
         var tagged = new HashMap<String, String>();
         for (String tag : tags.split(" ")) {
             tagged.put(tag.split("=")[0], tag.split("=")[1]);
         }
         var catalog = new Catalog(address, tagged);
-        var handler =
-                new DnsQueryHandler(
-                        DnsQueryHandlerTest.config("{\"translate_wan_addrs\": " + translates + "}"),
-                        translates ? new WanAddressTranslator(catalog, "dc1") : catalog,
-                        DnsQueryHandlerTest.metrics(),
-                        new AgentCache(Clock.SYSTEM),
-                        true);
+        var handler = new DnsQueryHandler(
+                DnsQueryHandlerTest.config("{\"translate_wan_addrs\": " + translates + "}"),
+                translates ? new WanAddressTranslator(catalog, "dc1") : catalog,
+                DnsQueryHandlerTest.metrics(),
+                new AgentCache(Clock.SYSTEM),
+                true);
 
         for (String prefix : List.of("a.node.", "own.service.", "inherited.service.")) {
             String name = prefix + datacenter + ".consul.";
-            assertThat(resolve(handler, name, Type.A))
-                    .as(name)
-                    .containsExactly(InetAddress.ofLiteral(v4));
-            assertThat(resolve(handler, name, Type.AAAA))
-                    .as(name)
-                    .containsExactly(InetAddress.ofLiteral(v6));
+            assertThat(resolve(handler, name, Type.A)).as(name).containsExactly(InetAddress.ofLiteral(v4));
+            assertThat(resolve(handler, name, Type.AAAA)).as(name).containsExactly(InetAddress.ofLiteral(v6));
         }
     }
 
-    private static List<InetAddress> resolve(DnsQueryHandler handler, String name, int type)
-            throws IOException {
+    private static List<InetAddress> resolve(DnsQueryHandler handler, String name, int type) throws IOException {
         byte[] query = DnsQueryHandlerTest.query(name, type).toWire();
         return new Message(handler.answer(query, true, CLIENT))
                 .getSection(Section.ANSWER).stream()

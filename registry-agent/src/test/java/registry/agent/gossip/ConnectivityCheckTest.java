@@ -32,11 +32,8 @@ class ConnectivityCheckTest {
             assertThat(n1.connectivity().diagnose()).isEmpty();
 
             assertThat(diagnose(n1, n2))
-                    .startsWith(
-                            "UDP is blocked: heartbeats from n2 do not arrive at 127.0.0.1:"
-                                    + port);
-            assertThat(n1.connectivity().probeMember("id-unknown"))
-                    .isEqualTo(ProbeResult.NOT_FOUND);
+                    .startsWith("UDP is blocked: heartbeats from n2 do not arrive at 127.0.0.1:" + port);
+            assertThat(n1.connectivity().probeMember("id-unknown")).isEqualTo(ProbeResult.NOT_FOUND);
         }
     }
 
@@ -44,21 +41,17 @@ class ConnectivityCheckTest {
     void bothNodesNameTheUnreachableAdvertisedAddress() throws IOException {
         int port = freePort();
         GossipConfig reachable = TestNode.config(node("n2", freePort(), port));
-        var endpoint =
-                TestConfigs.with(
-                        reachable.endpoint(), "advertise", InetAddress.ofLiteral("127.0.0.3"));
+        var endpoint = TestConfigs.with(reachable.endpoint(), "advertise", InetAddress.ofLiteral("127.0.0.3"));
         var advertisesOtherAddress = TestConfigs.with(reachable, "endpoint", endpoint);
         try (var n1 = start(node("n1", port));
                 var n2 = start(advertisesOtherAddress)) {
             awaitAll(List.of(n1, n2), 2);
 
             assertThat(List.of(diagnose(n1, n2), diagnose(n2, n1)))
-                    .allSatisfy(message ->
-                            assertThat(message)
-                                    .startsWith(
-                                            "advertised address is unreachable: n1 cannot connect to n2 at 127.0.0.3:"
-                                                    + reachable.endpoint().port())
-                                    .contains("set advertise_addr on n2"));
+                    .allSatisfy(message -> assertThat(message)
+                            .startsWith("advertised address is unreachable: n1 cannot connect to n2 at 127.0.0.3:"
+                                    + reachable.endpoint().port())
+                            .contains("set advertise_addr on n2"));
         }
     }
 }

@@ -21,16 +21,14 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.api.Member;
 
-/**
- * Tests the handling of failed and left members, and of members that are remembered across
- * restarts.
- */
+/** Tests the handling of failed and left members, and of members that are remembered across restarts. */
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("verify")
 class DepartedMembersTest {
     private static final Duration ONE_SECOND = Duration.ofSeconds(1);
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @Test
     void reapsFailedMemberAfterReconnectTimeout() throws Exception {
@@ -91,8 +89,8 @@ class DepartedMembersTest {
     }
 
     /**
-     * Restarts all agents together without join addresses. The agents can then find each other only
-     * through the member addresses that they saved on disk.
+     * Restarts all agents together without join addresses. The agents can then find each other only through the member
+     * addresses that they saved on disk.
      */
     @Test
     void rejoinsRememberedMembersAfterFullRestart() throws Exception {
@@ -115,9 +113,6 @@ class DepartedMembersTest {
             awaitAll(List.of(n1, n2), 2);
             n2.leave();
         }
-        assertThat(two)
-                .content()
-                .as("a graceful leave clears the member file")
-                .doesNotContain("127.0.0.1");
+        assertThat(two).content().as("a graceful leave clears the member file").doesNotContain("127.0.0.1");
     }
 }

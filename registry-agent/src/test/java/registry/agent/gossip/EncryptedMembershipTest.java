@@ -55,8 +55,7 @@ class EncryptedMembershipTest {
             awaitAll(List.of(n1, n2), 2);
             String address = "127.0.0.1:" + first;
             assertThatThrownBy(() -> wrong.join(List.of(address)))
-                    .hasMessageContaining(
-                            "Failed to join 127.0.0.1: No installed keys could decrypt the message");
+                    .hasMessageContaining("Failed to join 127.0.0.1: No installed keys could decrypt the message");
             assertThatThrownBy(() -> plain.join(List.of(address)))
                     .hasMessageContaining("this node does not use a gossip key (encrypt)");
             // Generate more gossip, which must not reach the nodes without the key.
@@ -74,8 +73,7 @@ class EncryptedMembershipTest {
     @Test
     void rejectsKeyringOperationsUnlessEncryptionIsEnforced() throws Exception {
         int first = freePort();
-        Keyring lenient =
-                Keyring.of(new Keyring.Config(KEY_ONE, false, false, false, true, List.of()), null);
+        Keyring lenient = Keyring.of(new Keyring.Config(KEY_ONE, false, false, false, true, List.of()), null);
         try (var n1 = start(node("n1", first).with(lenient));
                 var n2 = start(node("n2", freePort(), first))) {
             // Only n1 has a key, as in a cluster where encryption is being enabled.

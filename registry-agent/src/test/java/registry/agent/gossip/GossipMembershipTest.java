@@ -108,10 +108,9 @@ class GossipMembershipTest {
         try (var alone = start(node("n1", freePort()))) {
             assertThatThrownBy(() -> alone.join(List.of("127.0.0.1:" + dead)))
                     .isInstanceOf(ApiException.class)
-                    .hasMessage(
-                            "1 error occurred:\n\t* Failed to join 127.0.0.1: dial tcp 127.0.0.1:"
-                                    + dead
-                                    + ": connect: connection refused\n\n");
+                    .hasMessage("1 error occurred:\n\t* Failed to join 127.0.0.1: dial tcp 127.0.0.1:"
+                            + dead
+                            + ": connect: connection refused\n\n");
             assertThatThrownBy(() -> alone.forceLeave("nope", false))
                     .hasMessage("agent: No node found with name 'nope'");
         }
@@ -136,15 +135,13 @@ class GossipMembershipTest {
             var seen = new CopyOnWriteArrayList<Integer>();
             n1.onChange(() -> seen.add(statusOf(n1, "n3")));
             long version = n3.localRecord().version();
-            MemberRecord failureReport =
-                    n3.localRecord().withState(State.FAILED, System.currentTimeMillis());
+            MemberRecord failureReport = n3.localRecord().withState(State.FAILED, System.currentTimeMillis());
             n2.protocol()
                     .sendMessage(
                             List.of(new InetSocketAddress(LOOPBACK, first)),
                             GossipMessage.of(null, 0, List.of(failureReport)));
             // The failure report reaches n3, which refutes it with a new version of its record.
-            await().until(() ->
-                    n1.table().find("n3").map(MemberRecord::version).orElse(0L) > version);
+            await().until(() -> n1.table().find("n3").map(MemberRecord::version).orElse(0L) > version);
             assertThat(seen).doesNotContain(Member.FAILED);
         }
     }
@@ -206,25 +203,22 @@ class GossipMembershipTest {
             n1.publish(new TreeMap<>(Map.of("raft_id", "one")));
             assertThat(n2.join(List.of("127.0.0.1:" + first))).isEqualTo(1);
             awaitAll(List.of(n1, n2), 2);
-            await().untilAsserted(() ->
-                    assertThat(n2.all())
-                            .filteredOn(peer -> peer.name().equals("n1"))
-                            .singleElement()
-                            .returns("one", peer -> peer.metadata().get("raft_id")));
+            await().untilAsserted(() -> assertThat(n2.all())
+                    .filteredOn(peer -> peer.name().equals("n1"))
+                    .singleElement()
+                    .returns("one", peer -> peer.metadata().get("raft_id")));
             n2.publish(new TreeMap<>(Map.of("raft_id", "two")));
-            await().untilAsserted(() ->
-                    assertThat(n1.all())
-                            .filteredOn(peer -> peer.name().equals("n2"))
-                            .singleElement()
-                            .returns("two", peer -> peer.metadata().get("raft_id")));
+            await().untilAsserted(() -> assertThat(n1.all())
+                    .filteredOn(peer -> peer.name().equals("n2"))
+                    .singleElement()
+                    .returns("two", peer -> peer.metadata().get("raft_id")));
             assertThat(n1.members().getLast().tags()).doesNotContainKey("raft_id");
 
             n1.fire(new UserEvent("e1", "deploy", new byte[] {1}, "", "", "", 1, 0));
-            await().untilAsserted(() ->
-                    assertThat(n2.events().all())
-                            .singleElement()
-                            .returns("deploy", UserEvent::name)
-                            .returns(2L, UserEvent::lTime));
+            await().untilAsserted(() -> assertThat(n2.events().all())
+                    .singleElement()
+                    .returns("deploy", UserEvent::name)
+                    .returns(2L, UserEvent::lTime));
         }
     }
 
@@ -246,8 +240,8 @@ class GossipMembershipTest {
     }
 
     /**
-     * The agent can open the gossip port in the background during startup, so it may add listeners
-     * and publish its gossip metadata before the port is open. This test forces that order.
+     * The agent can open the gossip port in the background during startup, so it may add listeners and publish its
+     * gossip metadata before the port is open. This test forces that order.
      */
     @Test
     void keepsMetadataAndListenersAddedBeforeOpen() throws Exception {
@@ -262,8 +256,7 @@ class GossipMembershipTest {
             await().untilAsserted(() -> {
                 assertThat(membership.all())
                         .singleElement()
-                        .satisfies(
-                                self -> assertThat(self.metadata()).containsEntry("raft_id", "r1"));
+                        .satisfies(self -> assertThat(self.metadata()).containsEntry("raft_id", "r1"));
                 assertThat(changes.get()).isPositive();
             });
         }
@@ -289,9 +282,7 @@ class GossipMembershipTest {
             var requester = (InetSocketAddress) socket.getLocalSocketAddress();
             var id = (org.jgroups.util.UUID) n1.protocol().addr();
             var n1Process = new UUID(id.getMostSignificantBits(), id.getLeastSignificantBits());
-            byte[] ping =
-                    new Datagram(Kind.PING, UUID.randomUUID(), n1Process, n1Process, requester)
-                            .encode();
+            byte[] ping = new Datagram(Kind.PING, UUID.randomUUID(), n1Process, n1Process, requester).encode();
             var response = new DatagramPacket(new byte[100], 100);
             socket.setSoTimeout(100);
             await("the node still responds to pings, seed " + seed)

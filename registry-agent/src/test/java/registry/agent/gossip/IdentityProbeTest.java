@@ -51,26 +51,16 @@ class IdentityProbeTest {
         int port = freePort();
         Keyring keyring = keyring(encrypted);
         try (var n1 = start(node("n1", port).with(keyring))) {
-            n1.publish(
-                    new TreeMap<>(
-                            Map.of(
-                                    MembershipView.CLUSTER_ID,
-                                    "ours",
-                                    MembershipView.NODE_TOKEN,
-                                    "mine")));
+            n1.publish(new TreeMap<>(Map.of(MembershipView.CLUSTER_ID, "ours", MembershipView.NODE_TOKEN, "mine")));
             await().until(() -> n1.localRecord().peer().clusterId().equals("ours"));
             awaitResult(port, keyring, ProbeResult.RUNNING);
 
-            assertThat(
-                            List.of(
-                                    probe(port, new Identity("id-n2", "dc1", "ours"), keyring),
-                                    probe(port, new Identity("id-n1", "dc2", "ours"), keyring),
-                                    probe(port, new Identity("id-n1", "dc1", "theirs"), keyring),
-                                    probe(
-                                            port,
-                                            new Identity("id-n1", "dc1", "ours", "earlier"),
-                                            keyring),
-                                    probe(port, N1, keyring(!encrypted))))
+            assertThat(List.of(
+                            probe(port, new Identity("id-n2", "dc1", "ours"), keyring),
+                            probe(port, new Identity("id-n1", "dc2", "ours"), keyring),
+                            probe(port, new Identity("id-n1", "dc1", "theirs"), keyring),
+                            probe(port, new Identity("id-n1", "dc1", "ours", "earlier"), keyring),
+                            probe(port, N1, keyring(!encrypted))))
                     .containsOnly(ProbeResult.NOT_FOUND);
             assertThat(n1.members()).hasSize(1);
         }
@@ -100,8 +90,7 @@ class IdentityProbeTest {
     @Test
     void listenerThatNeverRespondsIsNotTheNode() throws IOException {
         try (var listener = new ServerSocket(0, 1, LOOPBACK)) {
-            assertThat(probe(listener.getLocalPort(), N1, Keyring.off()))
-                    .isEqualTo(ProbeResult.NOT_FOUND);
+            assertThat(probe(listener.getLocalPort(), N1, Keyring.off())).isEqualTo(ProbeResult.NOT_FOUND);
         }
     }
 }

@@ -39,14 +39,15 @@ import registry.common.identity.MembershipView.State;
 @Tag("verify")
 class JoinRulesTest {
     /**
-     * A period that is long enough for several attempts to reconnect to a failed member, or to a
-     * member whose address was saved on disk.
+     * A period that is long enough for several attempts to reconnect to a failed member, or to a member whose address
+     * was saved on disk.
      */
     private static final Duration SEVERAL_RECONNECTS = Duration.ofSeconds(4);
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @Test
     void joinToAnotherDatacenterFailsOnBothSides() throws Exception {
@@ -72,9 +73,8 @@ class JoinRulesTest {
                 awaitStatus(n1, "n2", Member.FAILED);
                 await().during(SEVERAL_RECONNECTS)
                         .atMost(TIMEOUT)
-                        .until(() ->
-                                statusOf(n1, "n2") == Member.FAILED
-                                        && unrelated.members().size() == 1);
+                        .until(() -> statusOf(n1, "n2") == Member.FAILED
+                                && unrelated.members().size() == 1);
             }
         }
     }
@@ -85,9 +85,7 @@ class JoinRulesTest {
         Path memory = directory.resolve("members.json");
         Files.write(
                 memory,
-                Json.write(
-                        new RetryJoin.MemberFile(
-                                1, Map.of("127.0.0.1:" + reused, "id-n2"), List.of(), List.of())));
+                Json.write(new RetryJoin.MemberFile(1, Map.of("127.0.0.1:" + reused, "id-n2"), List.of(), List.of())));
         try (var unrelated = start(node("n3", reused));
                 var n1 = start(node("n1", freePort()).withMemberFile(memory))) {
             await().during(SEVERAL_RECONNECTS)
@@ -118,15 +116,14 @@ class JoinRulesTest {
                 var n2 = start(looping)) {
             awaitAll(List.of(n1, n2), 2);
             kill(n2);
-            await().pollInterval(Duration.ofSeconds(1))
-                    .until(() -> {
-                        awaitPortReleased(looping.port());
-                        try (var starting = prepare(looping)) {
-                            starting.open();
-                            awaitStatus(starting, "n1", Member.ALIVE);
-                            return statusOf(n1, "n2") == Member.FAILED;
-                        }
-                    });
+            await().pollInterval(Duration.ofSeconds(1)).until(() -> {
+                awaitPortReleased(looping.port());
+                try (var starting = prepare(looping)) {
+                    starting.open();
+                    awaitStatus(starting, "n1", Member.ALIVE);
+                    return statusOf(n1, "n2") == Member.FAILED;
+                }
+            });
         }
     }
 

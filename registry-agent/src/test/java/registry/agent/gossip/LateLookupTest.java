@@ -30,12 +30,11 @@ import registry.api.json.Json;
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("verify")
 class LateLookupTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     private GossipConfig withLookup(TestNode node, String script) throws IOException {
-        var entry =
-                AutoJoinEntry.parse(
-                        "exec=sh " + Files.writeString(directory.resolve("list"), script));
+        var entry = AutoJoinEntry.parse("exec=sh " + Files.writeString(directory.resolve("list"), script));
         return withOption(TestNode.config(node), "autoJoin", List.of(entry));
     }
 
@@ -49,9 +48,7 @@ class LateLookupTest {
         TestNode copy = node("n1", freePort()).withId("another-id");
         try (var _ = start(node("n1", port));
                 var duplicate =
-                        new GossipMembership(
-                                withLookup(copy, "sleep 4; echo 127.0.0.1:" + port),
-                                (_, _) -> {})) {
+                        new GossipMembership(withLookup(copy, "sleep 4; echo 127.0.0.1:" + port), (_, _) -> {})) {
             assertThatThrownBy(duplicate::open).hasMessageContaining("127.0.0.1:" + port);
         }
     }
@@ -74,11 +71,8 @@ class LateLookupTest {
     }
 
     private TestNode rememberingStoppedMember() throws IOException {
-        var saved =
-                new RetryJoin.MemberFile(
-                        1, Map.of("127.0.0.1:" + freePort(), "id-n2"), List.of(), List.of());
-        return node("n1", freePort())
-                .withMemberFile(Files.write(directory.resolve("members.json"), Json.write(saved)));
+        var saved = new RetryJoin.MemberFile(1, Map.of("127.0.0.1:" + freePort(), "id-n2"), List.of(), List.of());
+        return node("n1", freePort()).withMemberFile(Files.write(directory.resolve("members.json"), Json.write(saved)));
     }
 
     @Test

@@ -26,10 +26,7 @@ import registry.agent.gossip.transport.GossipTcp;
 import registry.api.Member;
 import registry.common.encryption.Keyring;
 
-/**
- * The configuration of a test node on the loopback interface, with helpers for starting and
- * inspecting nodes.
- */
+/** The configuration of a test node on the loopback interface, with helpers for starting and inspecting nodes. */
 public record TestNode(
         String name,
         String id,
@@ -92,19 +89,18 @@ public record TestNode(
         AgentConfig.Gossip options = TestConfigs.with(DEFAULTS.gossip(), "retryJoin", node.seeds);
         options = TestConfigs.with(options, "reconnectTimeout", node.reconnectTimeout);
         var tags = new TreeMap<>(Map.of("role", "consul", "dc", datacenter));
-        GossipConfig config =
-                GossipConfig.of(DEFAULTS, node.id, tags, node.memberFile, node.keyring, false);
+        GossipConfig config = GossipConfig.of(DEFAULTS, node.id, tags, node.memberFile, node.keyring, false);
         config = TestConfigs.with(config, "nodeName", node.name);
-        var endpoint =
-                new GossipConfig.Endpoint(bindAddress, node.port, config.endpoint().advertise());
+        var endpoint = new GossipConfig.Endpoint(
+                bindAddress, node.port, config.endpoint().advertise());
         config = TestConfigs.with(config, "endpoint", endpoint);
         return TestConfigs.with(config, "options", options);
     }
 
     /**
-     * Returns a free port below the ephemeral range, so that an outgoing connection cannot take the
-     * port before the test binds it. No port is returned twice, even in concurrent test JVMs: each
-     * returned port is even, and is reserved by listening on the next odd port until the JVM exits.
+     * Returns a free port below the ephemeral range, so that an outgoing connection cannot take the port before the
+     * test binds it. No port is returned twice, even in concurrent test JVMs: each returned port is even, and is
+     * reserved by listening on the next odd port until the JVM exits.
      */
     public static int freePort() throws IOException {
         while (true) {
@@ -120,16 +116,15 @@ public record TestNode(
     }
 
     /**
-     * Waits until the port of a closed node can be bound again. A closed socket stays bound until
-     * the thread that was blocked on it has woken up.
+     * Waits until the port of a closed node can be bound again. A closed socket stays bound until the thread that was
+     * blocked on it has woken up.
      */
     static void awaitPortReleased(int port) {
-        await().ignoreException(BindException.class)
-                .until(() -> {
-                    new DatagramSocket(port, LOOPBACK).close();
-                    new ServerSocket(port, 1, LOOPBACK).close();
-                    return true;
-                });
+        await().ignoreException(BindException.class).until(() -> {
+            new DatagramSocket(port, LOOPBACK).close();
+            new ServerSocket(port, 1, LOOPBACK).close();
+            return true;
+        });
     }
 
     /** Returns the status of a member, or 0 if the member is unknown. */
@@ -149,9 +144,7 @@ public record TestNode(
     static void awaitAll(List<? extends Membership> members, int count) {
         await().untilAsserted(() -> {
             for (Membership m : members) {
-                assertThat(m.members())
-                        .hasSize(count)
-                        .allMatch(member -> member.status() == Member.ALIVE);
+                assertThat(m.members()).hasSize(count).allMatch(member -> member.status() == Member.ALIVE);
             }
         });
     }

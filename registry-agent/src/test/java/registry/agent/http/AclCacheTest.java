@@ -30,21 +30,20 @@ class AclCacheTest {
 
     private final VirtualClock clock = new VirtualClock();
 
-    @AutoClose private AclCache cache;
+    @AutoClose
+    private AclCache cache;
 
-    @TempDir private Path dataDir;
+    @TempDir
+    private Path dataDir;
+
     private AgentTokens tokens;
 
     /** The servers deny the anonymous token if it has an unreadable policy. */
     @Test
     void enablesAclsWhenServersDenyAnonymousToken() throws IOException {
-        cache =
-                newCache(
-                        "{}",
-                        _ -> {
-                            throw new ApiException(
-                                    ApiException.Kind.FORBIDDEN, "Permission denied");
-                        });
+        cache = newCache("{}", _ -> {
+            throw new ApiException(ApiException.Kind.FORBIDDEN, "Permission denied");
+        });
 
         cache.start();
 
@@ -59,15 +58,12 @@ class AclCacheTest {
         String expiry = clock.now().plusSeconds(60).toString();
         byte[] token = Json.write(new ResolvedToken("a", rules, DefaultPolicy.DENY, expiry));
         var calls = new AtomicInteger();
-        cache =
-                newCache(
-                        "{\"acl\": {\"enabled\": true}}",
-                        _ -> {
-                            if (calls.incrementAndGet() > 1) {
-                                throw ApiException.noLeader();
-                            }
-                            return ApiResponse.json(token);
-                        });
+        cache = newCache("{\"acl\": {\"enabled\": true}}", _ -> {
+            if (calls.incrementAndGet() > 1) {
+                throw ApiException.noLeader();
+            }
+            return ApiResponse.json(token);
+        });
         cache.load("short");
         await().until(() -> calls.get() > 1);
 

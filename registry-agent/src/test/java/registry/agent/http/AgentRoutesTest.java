@@ -22,11 +22,12 @@ import registry.agent.gossip.keyring.KeyringReport;
 import registry.api.json.Json;
 
 /**
- * Tests the {@code /v1/agent} endpoints, and the stub implementations of {@code
- * /v1/coordinate/datacenters} and {@code /v1/config}.
+ * Tests the {@code /v1/agent} endpoints, and the stub implementations of {@code /v1/coordinate/datacenters} and
+ * {@code /v1/config}.
  */
 class AgentRoutesTest {
-    @AutoClose private TestApi api;
+    @AutoClose
+    private TestApi api;
 
     @BeforeEach
     void start() throws IOException {
@@ -55,12 +56,11 @@ class AgentRoutesTest {
     @Test
     void rejectsHttpChecksThatAllowRequestInjection() throws IOException {
         String check = "{'Name': 'c', 'Interval': '1s', 'HTTP': 'http://a/%s', %s}";
-        for (String invalid :
-                List.of(
-                        check.formatted("", "'Method': 'SET a b\\r\\nGET'"),
-                        check.formatted("", "'Header': {'X': ['a\\r\\nX: b']}"),
-                        check.formatted("", "'Header': {'X: a\\r\\nX': ['b']}"),
-                        check.formatted("\\n", "'Method': 'GET'"))) {
+        for (String invalid : List.of(
+                check.formatted("", "'Method': 'SET a b\\r\\nGET'"),
+                check.formatted("", "'Header': {'X': ['a\\r\\nX: b']}"),
+                check.formatted("", "'Header': {'X: a\\r\\nX': ['b']}"),
+                check.formatted("\\n", "'Method': 'GET'"))) {
             Wire.Response response = put("/v1/agent/check/register", invalid);
             assertThat(response.status()).as(invalid).isEqualTo(400);
             assertThat(response.text()).startsWith("Invalid check: net/http: ");
@@ -83,7 +83,8 @@ class AgentRoutesTest {
         }
         String standalone = "{'Name': 'c128', 'ServiceID': 'web', 'TTL': '1m'}";
         assertThat(put("/v1/agent/check/register", standalone).status()).isEqualTo(400);
-        assertThat(put("/v1/agent/service/maintenance/web?enable=true").status()).isEqualTo(200);
+        assertThat(put("/v1/agent/service/maintenance/web?enable=true").status())
+                .isEqualTo(200);
     }
 
     @Test
@@ -149,17 +150,14 @@ class AgentRoutesTest {
     @Test
     void recordsRequestMetrics() throws IOException {
         api.close();
-        api =
-                TestApi.start(
-                        "{\"telemetry\": {\"prometheus_retention_time\": \"1m\", \"disable_hostname\": true}}");
+        api = TestApi.start("{\"telemetry\": {\"prometheus_retention_time\": \"1m\", \"disable_hostname\": true}}");
         api.send("PUT", "/v1/kv/a", "x".getBytes(StandardCharsets.UTF_8));
         api.send("GET", "/v1/kv/a");
         api.send("GET", "/v1/kv/a");
         api.send("GET", "/v1/agent/self");
         var response = api.send("GET", "/v1/agent/metrics?format=prometheus");
         assertThat(response.status()).isEqualTo(200);
-        assertThat(response.header("Content-Type"))
-                .isEqualTo("text/plain; version=0.0.4; charset=utf-8");
+        assertThat(response.header("Content-Type")).isEqualTo("text/plain; version=0.0.4; charset=utf-8");
         assertThat(response.text())
                 .contains(
                         "consul_api_http_count{method=\"GET\",path=\"v1_kv_\"} 2\n",
@@ -175,8 +173,7 @@ class AgentRoutesTest {
                 .hasToString(
                         "{\"DisableHostname\":false,\"MetricsPrefix\":\"consul\",\"PrometheusOpts\":{\"Expiration\":\"0s\"}}");
         try (var configured =
-                TestApi.start(
-                        "{\"telemetry\": {\"prometheus_retention_time\": \"1m\", \"disable_hostname\": true}}")) {
+                TestApi.start("{\"telemetry\": {\"prometheus_retention_time\": \"1m\", \"disable_hostname\": true}}")) {
             assertThat(configured.send("GET", "/v1/agent/self").text())
                     .contains("\"DisableHostname\":true", "\"Expiration\":\"1m0s\"");
         }
@@ -190,10 +187,9 @@ class AgentRoutesTest {
 
     @Test
     void writingConfigEntryIsRejectedAsUnsupported() throws IOException {
-        for (Wire.Response response :
-                List.of(
-                        put("/v1/config", "{'Kind': 'service-defaults', 'Name': 'web'}"),
-                        api.send("DELETE", "/v1/config/service-defaults/web"))) {
+        for (Wire.Response response : List.of(
+                put("/v1/config", "{'Kind': 'service-defaults', 'Name': 'web'}"),
+                api.send("DELETE", "/v1/config/service-defaults/web"))) {
             assertThat(response.status()).isEqualTo(400);
             assertThat(response.text()).startsWith("Config entries are not supported");
         }
@@ -203,8 +199,7 @@ class AgentRoutesTest {
     @NullSource
     @ValueSource(strings = {"-1", "invalid"})
     void serverWithoutWanPortIsListedWithPortZeroButFormsNoWanPool(String tag) throws IOException {
-        api.members.keyringReport =
-                new KeyringReport(1, new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
+        api.members.keyringReport = new KeyringReport(1, new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
         assertThat(get("/v1/agent/members?wan=1").findValuesAsText("Port")).containsExactly("8302");
 
         api.members.self().tags().compute("wan_join_port", (_, _) -> tag);

@@ -28,9 +28,9 @@ import registry.common.acl.DefaultPolicy;
 import registry.server.config.AclConfig;
 
 /**
- * Races the write routes of an agent and a real server against an owner who keeps creating and
- * removing its objects. The attackers have no token, or the token of another service. They may use
- * an ID while it is free, but must never change an object that the owner has created.
+ * Races the write routes of an agent and a real server against an owner who keeps creating and removing its objects.
+ * The attackers have no token, or the token of another service. They may use an ID while it is free, but must never
+ * change an object that the owner has created.
  */
 @Tag("verify")
 class AuthorizationRaceTest {
@@ -39,23 +39,18 @@ class AuthorizationRaceTest {
     /**
      * The requests of one race, one per line: method, target and body.
      *
-     * <p>The owner repeats {@code create}, verifies that {@code read} returns the same as without
-     * attackers, and sends {@code remove}. An owner's request that starts with an exclamation mark
-     * uses the management token.
+     * <p>The owner repeats {@code create}, verifies that {@code read} returns the same as without attackers, and sends
+     * {@code remove}. An owner's request that starts with an exclamation mark uses the management token.
      */
     enum Race {
-        AGENT(
-                """
+        AGENT("""
                 PUT /v1/agent/service/register {"Name":"web","Port":80,"Check":{"TTL":"1h"}}
                 PUT /v1/agent/check/pass/service:web?note=mine
                 PUT /v1/agent/service/maintenance/web?enable=true&reason=mine
-                """,
-                """
+                """, """
                 GET /v1/agent/service/web
                 GET /v1/agent/checks
-                """,
-                "PUT /v1/agent/service/deregister/web",
-                """
+                """, "PUT /v1/agent/service/deregister/web", """
                 PUT /v1/agent/service/register {"ID":"web","Name":"app"}
                 PUT /v1/agent/service/deregister/web
                 PUT /v1/agent/service/deregister/WEB
@@ -84,16 +79,12 @@ class AuthorizationRaceTest {
                 PUT /v1/agent/service/register {"ID":"web","Name":"app","Check":{"TTL":"1h","Status":"passing"}}
                 PUT /v1/agent/service/maintenance/web?enable=true
                 """),
-        AGENT_CHECK_IDS(
-                """
+        AGENT_CHECK_IDS("""
                 PUT /v1/agent/service/register {"Name":"web","Check":{"TTL":"1h"}}
                 PUT /v1/agent/check/register {"Name":"ping@app","ServiceID":"web","TTL":"1h"}
                 PUT /v1/agent/check/pass/service:web?note=mine
                 PUT /v1/agent/service/maintenance/web?enable=true&reason=mine
-                """,
-                "GET /v1/agent/checks",
-                "PUT /v1/agent/service/deregister/web",
-                """
+                """, "GET /v1/agent/checks", "PUT /v1/agent/service/deregister/web", """
                 PUT /v1/agent/service/register {"Name":"app","Check":{"CheckID":"service:web","TTL":"1h"}}
                 PUT /v1/agent/service/register {"Name":"app","Check":{"CheckID":"ping","TTL":"1h"}}
                 PUT /v1/agent/service/register {"Name":"app","Check":{"CheckID":"_service_maintenance:web","TTL":"1h"}}
@@ -142,8 +133,7 @@ class AuthorizationRaceTest {
                 "!PUT /v1/query/{query} {\"Name\":\"app\",\"Service\":{\"Service\":\"app\"}}",
                 "PUT /v1/query/{query} {\"Name\":\"app\",\"Service\":{\"Service\":\"planted\"}}"),
         LOCK_AND_ACL(
-                "PUT /v1/kv/web?acquire={session} mine",
-                """
+                "PUT /v1/kv/web?acquire={session} mine", """
                 GET /v1/kv/web?raw
                 GET /v1/session/list
                 !GET /v1/acl/tokens
@@ -151,8 +141,7 @@ class AuthorizationRaceTest {
                 !GET /v1/acl/roles
                 !GET /v1/acl/auth-methods
                 """,
-                "DELETE /v1/kv/web",
-                """
+                "DELETE /v1/kv/web", """
                 PUT /v1/kv/web planted
                 PUT /v1/kv/web?release={session}
                 DELETE /v1/kv/?recurse
@@ -176,14 +165,15 @@ class AuthorizationRaceTest {
     }
 
     /** Many headers, which make the agent spend longer on a check registration. */
-    private static final String HEADERS =
-            IntStream.range(0, 200)
-                    .mapToObj(i -> "\"h" + i + "\":[\"x\"]")
-                    .toList()
-                    .toString()
-                    .replaceAll("^.(.*).$", "{$1}");
+    private static final String HEADERS = IntStream.range(0, 200)
+            .mapToObj(i -> "\"h" + i + "\":[\"x\"]")
+            .toList()
+            .toString()
+            .replaceAll("^.(.*).$", "{$1}");
 
-    @TempDir Path dir;
+    @TempDir
+    Path dir;
+
     private SingleServer single;
     private TestApi api;
     private String owner;
@@ -196,8 +186,7 @@ class AuthorizationRaceTest {
     void start() throws IOException {
         var acl = AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement("root");
         single = new SingleServer(dir, NODE_ID, acl);
-        String settings =
-                """
+        String settings = """
                 {"acl": {"enabled": true, "default_policy": "deny", "tokens": {"agent": "root"}}}
                 """;
         api = new TestApi(TestApi.config(settings), single.server);
@@ -286,8 +275,7 @@ class AuthorizationRaceTest {
         return api.http.routes().all().stream()
                 .filter(route -> !route.method().equals("GET"))
                 .flatMap(route ->
-                        targets(route.path())
-                                .map(target -> route.method() + " " + target + "?enable=false {}"))
+                        targets(route.path()).map(target -> route.method() + " " + target + "?enable=false {}"))
                 .toList();
     }
 
@@ -306,10 +294,7 @@ class AuthorizationRaceTest {
         return true;
     }
 
-    /**
-     * Creates the owner's objects. Only the first request may be denied, because it is the one that
-     * claims the IDs.
-     */
+    /** Creates the owner's objects. Only the first request may be denied, because it is the one that claims the IDs. */
     private boolean tryCreate(Race race) throws IOException {
         List<String> requests = race.create.lines().toList();
         for (String request : requests) {
@@ -336,17 +321,14 @@ class AuthorizationRaceTest {
     @Test
     void serviceCannotRemoveTheNodesLivenessCheck() throws IOException {
         for (String id : List.of("serfHealth", "SERFHEALTH", "_node_maintenance")) {
-            String check =
-                    "{\"CheckID\":\"%s\",\"ServiceID\":\"app\",\"Name\":\"c\",\"TTL\":\"1h\"}"
-                            .formatted(id);
+            String check = "{\"CheckID\":\"%s\",\"ServiceID\":\"app\",\"Name\":\"c\",\"TTL\":\"1h\"}".formatted(id);
             String service = "PUT /v1/agent/service/register {\"Name\":\"app\",\"Check\":%s}";
             assertThat(send(other, service.formatted(check)).text()).contains(id, "is reserved");
             String standalone = "PUT /v1/agent/check/register " + check.replace("app", "");
             assertThat(send("root", standalone).status()).isEqualTo(400);
 
             // The leader removes a node that has a serfHealth check but is not a gossip member.
-            String external =
-                    """
+            String external = """
                     PUT /v1/catalog/register {"Node":"ext","SkipNodeUpdate":true,"Service":{"Service":"app"},"Check":{"CheckID":"%s","ServiceID":"app"}}\
                     """;
             assertThat(send(other, external.formatted(id)).text()).contains("node:write");
@@ -367,15 +349,12 @@ class AuthorizationRaceTest {
     }
 
     private String token(String name, String moreRules) throws IOException {
-        String rules =
-                """
+        String rules = """
                 service "%1$s" { policy = "write" }
                 key "%1$s" { policy = "write" }
                 query "%1$s" { policy = "write" }
                 node "ext" { policy = "read" }
-                """
-                                .formatted(name)
-                        + moreRules;
+                """.formatted(name) + moreRules;
         byte[] policy = Json.write(Map.of("Name", name, "Rules", rules));
         manage("PUT /v1/acl/policy " + new String(policy, UTF_8));
         return manage("PUT /v1/acl/token {\"Policies\":[{\"Name\":\"" + name + "\"}]}")
@@ -404,11 +383,10 @@ class AuthorizationRaceTest {
     }
 
     private Wire.Response send(Wire wire, String secret, String request) throws IOException {
-        String[] parts =
-                request.replace("{session}", session)
-                        .replace("{query}", query)
-                        .replace("{headers}", HEADERS)
-                        .split(" ", 3);
+        String[] parts = request.replace("{session}", session)
+                .replace("{query}", query)
+                .replace("{headers}", HEADERS)
+                .split(" ", 3);
         byte[] body = parts.length < 3 ? null : parts[2].getBytes(UTF_8);
         wire.request(parts[0], parts[1], body, "X-Consul-Token: " + secret);
         return wire.response(parts[0]);

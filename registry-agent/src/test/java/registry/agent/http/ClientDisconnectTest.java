@@ -25,18 +25,20 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Tests that a blocking query is canceled when its client disconnects, without affecting other
- * clients or later requests on the same connection.
+ * Tests that a blocking query is canceled when its client disconnects, without affecting other clients or later
+ * requests on the same connection.
  */
 @Execution(ExecutionMode.CONCURRENT)
 @ParameterizedClass(name = "server: {0}")
 @ValueSource(booleans = {true, false})
 class ClientDisconnectTest {
-    @Parameter boolean isServer;
+    @Parameter
+    boolean isServer;
 
     private static final String BLOCKING_QUERY = "/v1/catalog/nodes?wait=300s&index=";
 
-    @AutoClose private TestApi api;
+    @AutoClose
+    private TestApi api;
 
     @BeforeEach
     void start() throws IOException {
@@ -65,8 +67,8 @@ class ClientDisconnectTest {
     }
 
     /**
-     * A read with a filter may have to wait in a queue even if it is not a blocking query, so it
-     * must also be canceled when the client disconnects.
+     * A read with a filter may have to wait in a queue even if it is not a blocking query, so it must also be canceled
+     * when the client disconnects.
      */
     @Test
     void cancelsQueuedFilterQueryOnDisconnect() throws IOException {
@@ -108,10 +110,9 @@ class ClientDisconnectTest {
     @Test
     void servesPipelinedRequestsInOrder() throws IOException {
         try (Wire wire = api.wire()) {
-            wire.send(
-                    requestText("GET", BLOCKING_QUERY + "7")
-                            + requestText("GET", BLOCKING_QUERY + "8")
-                            + requestText("GET", "/v1/kv/none"));
+            wire.send(requestText("GET", BLOCKING_QUERY + "7")
+                    + requestText("GET", BLOCKING_QUERY + "8")
+                    + requestText("GET", "/v1/kv/none"));
             awaitBlockedQueries(1);
             api.servers.change();
             assertThat(wire.response().header("X-Consul-Index")).isEqualTo("8");
@@ -126,9 +127,7 @@ class ClientDisconnectTest {
     void buffersPipelinedBytesDuringBlockingQuery() throws IOException {
         try (Wire wire = api.wire()) {
             String body = "x".repeat(100);
-            String next =
-                    "PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\n"
-                            + body;
+            String next = "PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\n" + body;
             wire.send(requestText("GET", BLOCKING_QUERY + "7") + next.substring(0, 10));
             awaitBlockedQueries(1);
             // Send one byte at a time, so that DisconnectWatch has to read from the socket many

@@ -21,26 +21,24 @@ import registry.common.net.PercentEncoding;
 import registry.rpc.IgnoredParams;
 
 /**
- * Tests the middleware that applies to every request, such as path decoding, {@code Host} header
- * validation, compression and error responses.
+ * Tests the middleware that applies to every request, such as path decoding, {@code Host} header validation,
+ * compression and error responses.
  */
 class DispatcherTest {
-    @AutoClose private TestApi api;
+    @AutoClose
+    private TestApi api;
 
     @BeforeEach
     void start() throws IOException {
-        api =
-                TestApi.start(
-                        """
+        api = TestApi.start("""
                         {"http_config": {"response_headers": {"Access-Control-Allow-Origin": "*"},
                                          "block_endpoints": ["/v1/agent/self"]}}
                         """);
     }
 
     /**
-     * A write to a key with a non-canonical path must be rejected instead of being redirected to
-     * the normalized path. A client that followed the redirect would drop the body of a PUT, or
-     * delete a different key.
+     * A write to a key with a non-canonical path must be rejected instead of being redirected to the normalized path. A
+     * client that followed the redirect would drop the body of a PUT, or delete a different key.
      */
     @Test
     void rejectsWritesToNonCanonicalKeys() throws IOException {
@@ -55,24 +53,23 @@ class DispatcherTest {
 
     @Test
     void deregistersIdsWithSpecialCharacters() throws IOException {
-        for (String id :
-                List.of(
-                        "a/b",
-                        "a%2Fb",
-                        "100%",
-                        "a b",
-                        "ü☃",
-                        "a//b",
-                        "../x",
-                        "a/./b",
-                        "..",
-                        "/lead",
-                        "trail/",
-                        "a?b=c#d",
-                        "a+b",
-                        "tab\tx",
-                        "deregister",
-                        "%zz")) {
+        for (String id : List.of(
+                "a/b",
+                "a%2Fb",
+                "100%",
+                "a b",
+                "ü☃",
+                "a//b",
+                "../x",
+                "a/./b",
+                "..",
+                "/lead",
+                "trail/",
+                "a?b=c#d",
+                "a+b",
+                "tab\tx",
+                "deregister",
+                "%zz")) {
             deregister(id, PercentEncoding.path(id));
             deregister(id, PercentEncoding.query(id).replace("+", "%20"));
         }
@@ -81,12 +78,11 @@ class DispatcherTest {
     private void deregister(String id, String path) throws IOException {
         var body = Json.write(Map.of("ID", id, "Name", "web", "Check", Map.of("TTL", "1m")));
         assertThat(api.send("PUT", "/v1/agent/service/register", body).status()).isEqualTo(200);
-        for (String request :
-                List.of(
-                        "GET /v1/agent/service/",
-                        "PUT /v1/agent/check/pass/service:",
-                        "PUT /v1/agent/check/deregister/service:",
-                        "PUT /v1/agent/service/deregister/")) {
+        for (String request : List.of(
+                "GET /v1/agent/service/",
+                "PUT /v1/agent/check/pass/service:",
+                "PUT /v1/agent/check/deregister/service:",
+                "PUT /v1/agent/service/deregister/")) {
             String[] words = request.split(" ");
             assertThat(api.send(words[0], words[1] + path).status())
                     .as(request + id)
@@ -108,7 +104,8 @@ class DispatcherTest {
 
     @Test
     void decodesSpecialCharactersInKeys() throws IOException {
-        assertThat(api.send("PUT", "/v1/kv/sp%20ace%2Fcaf%C3%A9;x=%25", new byte[] {1}).text())
+        assertThat(api.send("PUT", "/v1/kv/sp%20ace%2Fcaf%C3%A9;x=%25", new byte[] {1})
+                        .text())
                 .isEqualTo("true");
         assertThat(api.servers.values).containsOnlyKeys("sp ace/café;x=%");
         assertThat(api.send("GET", "/v1/kv/sp%20ace/caf%C3%A9;x=%25?raw").body())
@@ -116,8 +113,8 @@ class DispatcherTest {
     }
 
     /**
-     * The web UI must be able to show any key that another client has written, so it needs a way to
-     * bypass path normalization.
+     * The web UI must be able to show any key that another client has written, so it needs a way to bypass path
+     * normalization.
      */
     @Test
     void skipsPathCleaningWithExactHeader() throws IOException {
@@ -183,16 +180,13 @@ class DispatcherTest {
         assertThat(zipped.header("Content-Encoding")).isEqualTo("gzip");
         assertThat(new GZIPInputStream(new ByteArrayInputStream(zipped.body())).readAllBytes())
                 .isEqualTo(api.servers.body);
-        for (String header :
-                new String[] {"X: y", "Accept-Encoding: gzip;q=0", "Accept-Encoding: br"}) {
+        for (String header : new String[] {"X: y", "Accept-Encoding: gzip;q=0", "Accept-Encoding: br"}) {
             var plain = api.send("GET", "/v1/catalog/nodes", header);
             assertThat(plain.header("Content-Encoding")).isNull();
             assertThat(plain.body()).isEqualTo(api.servers.body);
         }
         api.servers.body = ("[\"" + "z".repeat(1395) + "\"]").getBytes(StandardCharsets.UTF_8);
-        assertThat(
-                        api.send("GET", "/v1/catalog/nodes", "Accept-Encoding: gzip")
-                                .header("Content-Encoding"))
+        assertThat(api.send("GET", "/v1/catalog/nodes", "Accept-Encoding: gzip").header("Content-Encoding"))
                 .isNull();
     }
 
@@ -204,8 +198,7 @@ class DispatcherTest {
                 wire.get("/v1/catalog/nodes");
                 var response = wire.response();
                 assertThat(response.body()).isEqualTo(api.servers.body);
-                assertThat(response.header("Content-Length"))
-                        .isEqualTo(length > 2048 ? null : "" + length);
+                assertThat(response.header("Content-Length")).isEqualTo(length > 2048 ? null : "" + length);
             }
             wire.send("GET /v1/catalog/nodes HTTP/1.0\r\n\r\n");
             assertThat(wire.response().body()).isEqualTo(api.servers.body);
@@ -245,15 +238,14 @@ class DispatcherTest {
     }
 
     /**
-     * The client must receive a response even if the handler throws an {@code Error}, as happens
-     * when the process reaches its thread limit.
+     * The client must receive a response even if the handler throws an {@code Error}, as happens when the process
+     * reaches its thread limit.
      */
     @Test
     void returns500WhenHandlerThrowsError() throws IOException {
-        api.servers.content =
-                out -> {
-                    throw new OutOfMemoryError("unable to create native thread");
-                };
+        api.servers.content = out -> {
+            throw new OutOfMemoryError("unable to create native thread");
+        };
         assertThat(api.send("GET", "/v1/catalog/nodes").status()).isEqualTo(500);
     }
 
@@ -263,8 +255,7 @@ class DispatcherTest {
         assertThat(api.send("PUT", "/v1/kv/k" + query, new byte[] {1}).status()).isEqualTo(200);
 
         assertThat(api.servers.writes.getLast().params())
-                .isEqualTo(
-                        Map.of("flags", List.of("1"), IgnoredParams.PARAM, List.of("newer,other")));
+                .isEqualTo(Map.of("flags", List.of("1"), IgnoredParams.PARAM, List.of("newer,other")));
     }
 
     @ParameterizedTest
@@ -276,11 +267,7 @@ class DispatcherTest {
                 "service | {\"Name\": \"web\", \"Check\": {\"CheckID\": \"_leader_election\", \"TTL\": \"1m\"}}"
             })
     void rejectsRegistrationOfCheckWithElectionId(String kind, String json) throws IOException {
-        var response =
-                api.send(
-                        "PUT",
-                        "/v1/agent/" + kind + "/register",
-                        json.getBytes(StandardCharsets.UTF_8));
+        var response = api.send("PUT", "/v1/agent/" + kind + "/register", json.getBytes(StandardCharsets.UTF_8));
 
         assertThat(response.status()).isEqualTo(400);
         assertThat(response.text()).contains("is reserved");

@@ -20,10 +20,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
-/**
- * Verifies that a client's request does not wait behind the queued requests of a client at another
- * address.
- */
+/** Verifies that a client's request does not wait behind the queued requests of a client at another address. */
 class FairnessTest {
     private static final String FLOODER = "127.0.0.3";
     private static final String OTHER = "127.0.0.2";
@@ -48,24 +45,22 @@ class FairnessTest {
      * @param onSelector called on the thread that parsed the request
      * @param onVirtualThread if not null, called afterward on the request's virtual thread
      */
-    private void start(Consumer<String> onSelector, Consumer<String> onVirtualThread)
-            throws IOException {
-        var servers =
-                new ServerClient() {
-                    @Override
-                    public ApiResponse tryQuery(ServerRequest request) {
-                        onSelector.accept(request.client());
-                        return onVirtualThread == null ? OK : null;
-                    }
+    private void start(Consumer<String> onSelector, Consumer<String> onVirtualThread) throws IOException {
+        var servers = new ServerClient() {
+            @Override
+            public ApiResponse tryQuery(ServerRequest request) {
+                onSelector.accept(request.client());
+                return onVirtualThread == null ? OK : null;
+            }
 
-                    @Override
-                    public ApiResponse call(ServerRequest request) {
-                        if (onVirtualThread != null && !request.client().isEmpty()) {
-                            onVirtualThread.accept(request.client());
-                        }
-                        return OK;
-                    }
-                };
+            @Override
+            public ApiResponse call(ServerRequest request) {
+                if (onVirtualThread != null && !request.client().isEmpty()) {
+                    onVirtualThread.accept(request.client());
+                }
+                return OK;
+            }
+        };
         api = new TestApi(TestApi.config("{}"), servers);
         api.http.start();
     }
@@ -74,18 +69,15 @@ class FairnessTest {
         var connected = new ArrayList<Wire>();
         for (int i = 0; i < count; i++) {
             var loopback = InetAddress.getLoopbackAddress();
-            connected.add(
-                    new Wire(
-                            new Socket(loopback, api.http.port(), InetAddress.ofLiteral(from), 0)));
+            connected.add(new Wire(new Socket(loopback, api.http.port(), InetAddress.ofLiteral(from), 0)));
         }
         wires.addAll(connected);
         return connected;
     }
 
     /**
-     * Starts the API so that each read from the flooding client blocks its selector thread for
-     * {@code millis} milliseconds. The delay applies until the test ends. Returns a counter of the
-     * delayed reads.
+     * Starts the API so that each read from the flooding client blocks its selector thread for {@code millis}
+     * milliseconds. The delay applies until the test ends. Returns a counter of the delayed reads.
      */
     private AtomicInteger startWithSlowReads(long millis) throws IOException {
         var flooded = new AtomicInteger();
@@ -107,14 +99,13 @@ class FairnessTest {
     }
 
     /**
-     * Each flooding connection sends 150 requests, which take 30 seconds to serve in total. Without
-     * fair scheduling, the other client would wait behind them and time out.
+     * Each flooding connection sends 150 requests, which take 30 seconds to serve in total. Without fair scheduling,
+     * the other client would wait behind them and time out.
      */
     @Test
     void servesOtherClientWhileConnectionsKeepSendingInput() throws IOException {
         AtomicInteger flooded = startWithSlowReads(200);
-        String request =
-                "GET /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nX: " + "x".repeat(4_000) + "\r\n\r\n";
+        String request = "GET /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nX: " + "x".repeat(4_000) + "\r\n\r\n";
         for (Wire wire : connect(FLOODER, 4)) {
             Thread.startVirtualThread(() -> {
                 try {
@@ -129,8 +120,8 @@ class FairnessTest {
     }
 
     /**
-     * The flood keeps each selector thread busy for 30 seconds. Without fair scheduling, the other
-     * client would wait behind the flood and time out.
+     * The flood keeps each selector thread busy for 30 seconds. Without fair scheduling, the other client would wait
+     * behind the flood and time out.
      */
     @Test
     void servesOtherClientWhileManyConnectionsAreReady() throws IOException {
@@ -143,9 +134,9 @@ class FairnessTest {
     }
 
     /**
-     * The flood keeps the carrier threads busy. Its first quarter may finish once the other
-     * client's request has been submitted to the scheduler, and the rest only after that request
-     * has run. Without fair scheduling, the other client would wait behind the rest and time out.
+     * The flood keeps the carrier threads busy. Its first quarter may finish once the other client's request has been
+     * submitted to the scheduler, and the rest only after that request has run. Without fair scheduling, the other
+     * client would wait behind the rest and time out.
      */
     @Test
     void runsRequestOfOtherClientAheadOfQueuedRequests() throws IOException {

@@ -16,38 +16,35 @@ import registry.api.Member;
 
 /** A fake membership for a cluster of one server. */
 final class FakeMembers extends EmptyMembership implements Membership {
-    private final Member self =
-            new Member(
-                    "n1",
-                    "127.0.0.1",
-                    8301,
-                    new TreeMap<>(
-                            Map.of(
-                                    "role",
-                                    "consul",
-                                    "dc",
-                                    "dc1",
-                                    "id",
-                                    "11111111-2222-3333-4444-555555555501",
-                                    "port",
-                                    "8300",
-                                    "wan_join_port",
-                                    "8302")),
-                    Member.ALIVE,
-                    1,
-                    5,
-                    2,
-                    2,
-                    5,
-                    4);
+    private final Member self = new Member(
+            "n1",
+            "127.0.0.1",
+            8301,
+            new TreeMap<>(Map.of(
+                    "role",
+                    "consul",
+                    "dc",
+                    "dc1",
+                    "id",
+                    "11111111-2222-3333-4444-555555555501",
+                    "port",
+                    "8300",
+                    "wan_join_port",
+                    "8302")),
+            Member.ALIVE,
+            1,
+            5,
+            2,
+            2,
+            5,
+            4);
 
     /** The report that every keyring operation returns. */
-    volatile KeyringReport keyringReport =
-            new KeyringReport(
-                    1,
-                    new TreeMap<>(),
-                    new TreeMap<>(),
-                    new TreeMap<>(Map.of("n1", "Keyring is empty (encryption not enabled)")));
+    volatile KeyringReport keyringReport = new KeyringReport(
+            1,
+            new TreeMap<>(),
+            new TreeMap<>(),
+            new TreeMap<>(Map.of("n1", "Keyring is empty (encryption not enabled)")));
 
     /** The keyring operations that were requested. */
     final List<String> keyringRequests = new CopyOnWriteArrayList<>();
@@ -66,8 +63,7 @@ final class FakeMembers extends EmptyMembership implements Membership {
 
     @Override
     public int join(List<String> addresses) {
-        throw ApiException.rejected(
-                "1 error occurred:\n\t* Failed to join " + addresses.getFirst() + "\n\n");
+        throw ApiException.rejected("1 error occurred:\n\t* Failed to join " + addresses.getFirst() + "\n\n");
     }
 
     @Override

@@ -21,15 +21,14 @@ import registry.rpc.StreamingBody;
 import registry.server.acl.AclEndpoint;
 
 /**
- * Fake servers with an in-memory KV map and one global index. Every write increments the index and
- * wakes all blocking queries.
+ * Fake servers with an in-memory KV map and one global index. Every write increments the index and wakes all blocking
+ * queries.
  */
 final class FakeServers implements ServerClient {
     final AtomicLong index = new AtomicLong(7);
 
     /**
-     * The pending blocking queries. The key is the waiting thread, and the value is the index that
-     * its query waits on.
+     * The pending blocking queries. The key is the waiting thread, and the value is the index that its query waits on.
      */
     final Map<Thread, Long> blocked = new ConcurrentHashMap<>();
 
@@ -42,10 +41,7 @@ final class FakeServers implements ServerClient {
     volatile boolean recording = true;
     volatile boolean aclEnabled = true;
 
-    /**
-     * Whether to simulate busy servers. If true, even non-blocking reads wait until the index
-     * changes.
-     */
+    /** Whether to simulate busy servers. If true, even non-blocking reads wait until the index changes. */
     volatile boolean busy;
 
     /** A latch that writes wait for before they are applied. */
@@ -89,8 +85,7 @@ final class FakeServers implements ServerClient {
         return reply(request);
     }
 
-    private synchronized void awaitChange(long minIndex, Duration timeout)
-            throws InterruptedException {
+    private synchronized void awaitChange(long minIndex, Duration timeout) throws InterruptedException {
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
         try {
             while (minIndex >= index.get() && deadlineNanos - System.nanoTime() > 0) {

@@ -30,10 +30,7 @@ class GoClientTest {
         }
     }
 
-    /**
-     * An unsupported field must cause an error that names the field, instead of being silently
-     * ignored.
-     */
+    /** An unsupported field must cause an error that names the field, instead of being silently ignored. */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -48,18 +45,17 @@ class GoClientTest {
         try (var api = TestApi.start()) {
             var response = api.send("PUT", path, body.replace('\'', '"').getBytes(UTF_8));
             assertThat(response.status()).isEqualTo(400);
-            assertThat(response.text().replace('"', '\''))
-                    .isEqualTo("Request decode failed: " + error);
+            assertThat(response.text().replace('"', '\'')).isEqualTo("Request decode failed: " + error);
         }
     }
 
     @Test
     void storesSocketPathAndLocality() throws IOException {
-        String locationFields =
-                "\"SocketPath\":\"/run/a\",\"Locality\":{\"Region\":\"eu\",\"Zone\":\"a\"}";
+        String locationFields = "\"SocketPath\":\"/run/a\",\"Locality\":{\"Region\":\"eu\",\"Zone\":\"a\"}";
         byte[] body = ("{\"Name\":\"a\"," + locationFields + "}").getBytes(UTF_8);
         try (var api = TestApi.start()) {
-            assertThat(api.send("PUT", "/v1/agent/service/register", body).status()).isEqualTo(200);
+            assertThat(api.send("PUT", "/v1/agent/service/register", body).status())
+                    .isEqualTo(200);
             assertThat(api.send("GET", "/v1/agent/service/a").text()).contains(locationFields);
             assertThat(api.servers.writes)
                     .extracting(call -> new String(call.body(), UTF_8))
@@ -67,31 +63,23 @@ class GoClientTest {
         }
     }
 
-    /**
-     * The settings of an externally managed proxy are stored unchanged in the agent and in the
-     * catalog.
-     */
+    /** The settings of an externally managed proxy are stored unchanged in the agent and in the catalog. */
     @Test
     void storesProxySettings() throws IOException {
         String proxy = "{\"DestinationServiceName\":\"web\",\"LocalServicePort\":80}";
-        String body =
-                "{\"Kind\":\"connect-proxy\",\"Name\":\"p\",\"Port\":1,\"Proxy\":" + proxy + "}";
+        String body = "{\"Kind\":\"connect-proxy\",\"Name\":\"p\",\"Port\":1,\"Proxy\":" + proxy + "}";
         try (var api = TestApi.start()) {
-            assertThat(api.send("PUT", "/v1/agent/service/register", body.getBytes(UTF_8)).status())
+            assertThat(api.send("PUT", "/v1/agent/service/register", body.getBytes(UTF_8))
+                            .status())
                     .isEqualTo(200);
-            assertThat(api.send("GET", "/v1/agent/service/p").text())
-                    .contains("\"Proxy\":" + proxy);
+            assertThat(api.send("GET", "/v1/agent/service/p").text()).contains("\"Proxy\":" + proxy);
             assertThat(api.servers.writes)
                     .extracting(call -> new String(call.body(), UTF_8))
-                    .anySatisfy(call ->
-                            assertThat(call).contains("\"DestinationServiceName\":\"web\""));
+                    .anySatisfy(call -> assertThat(call).contains("\"DestinationServiceName\":\"web\""));
         }
     }
 
-    /**
-     * Some applications send an empty check definition when no check is configured. The agent must
-     * ignore it.
-     */
+    /** Some applications send an empty check definition when no check is configured. The agent must ignore it. */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -105,7 +93,8 @@ class GoClientTest {
         try (var api = TestApi.start()) {
             String body = "{'Name':'web','Check':" + check + "}";
             byte[] json = body.replace('\'', '"').getBytes(UTF_8);
-            assertThat(api.send("PUT", "/v1/agent/service/register", json).status()).isEqualTo(200);
+            assertThat(api.send("PUT", "/v1/agent/service/register", json).status())
+                    .isEqualTo(200);
             assertThat(api.local.checks()).isEmpty();
         }
     }

@@ -25,8 +25,8 @@ import registry.haproxy.config.ControllerConfig;
 import registry.server.config.AclConfig;
 
 /**
- * Changes the permissions of the token of {@code registry-haproxy} on a real server. Such a change
- * gives a response another body, with an equal, lower or higher index.
+ * Changes the permissions of the token of {@code registry-haproxy} on a real server. Such a change gives a response
+ * another body, with an equal, lower or higher index.
  */
 class HaproxyPermissionsTest {
     private static final String NODE_ID = "cccccccc-1111-2222-3333-444444444444";
@@ -52,16 +52,11 @@ class HaproxyPermissionsTest {
             api.http.start();
             await().until(() -> api.send("GET", "/v1/acl/tokens?token=root").status() == 200);
             policyId = put("/v1/acl/policy", Map.of("Name", "reader", "Rules", SERVICE + NODE_A));
-            put(
-                    "/v1/acl/token",
-                    Map.of("SecretID", TOKEN, "Policies", List.of(Map.of("ID", policyId))));
+            put("/v1/acl/token", Map.of("SecretID", TOKEN, "Policies", List.of(Map.of("ID", policyId))));
             register("a", "web", "10.0.0.1");
             register("b", "web", "10.0.0.2");
-            String text =
-                    "{agents: 'http://127.0.0.1:%d', token: %s, wait: 1s, services: {web: {bind: ':80'}}}";
-            config =
-                    ConfigReader.parse(
-                            dir.resolve("in.yaml"), text.formatted(api.http.port(), TOKEN));
+            String text = "{agents: 'http://127.0.0.1:%d', token: %s, wait: 1s, services: {web: {bind: ':80'}}}";
+            config = ConfigReader.parse(dir.resolve("in.yaml"), text.formatted(api.http.port(), TOKEN));
             desired = new DesiredState(dir.resolve("last-good.json"), clock);
             try (var watches = new CatalogWatches(desired, _ -> {}, Clock.SYSTEM)) {
                 watches.watch(config);
@@ -104,17 +99,13 @@ class HaproxyPermissionsTest {
         awaitServed("", "a/web", "b/web");
     }
 
-    /**
-     * Waits for the instances and the error. The clock advances, so that no grace period applies.
-     */
+    /** Waits for the instances and the error. The clock advances, so that no grace period applies. */
     private void awaitServed(String expectedError, String... instances) {
-        awaitWakeUp()
-                .untilAsserted(() -> {
-                    assertThat(error())
-                            .matches(expectedError.isEmpty() ? "" : ".*" + expectedError + ".*");
-                    clock.advance(Duration.ofSeconds(3));
-                    assertThat(served()).containsExactly(instances);
-                });
+        awaitWakeUp().untilAsserted(() -> {
+            assertThat(error()).matches(expectedError.isEmpty() ? "" : ".*" + expectedError + ".*");
+            clock.advance(Duration.ofSeconds(3));
+            assertThat(served()).containsExactly(instances);
+        });
     }
 
     private DesiredState.View view() {

@@ -21,16 +21,12 @@ class HealthSummaryRoutesTest {
         "0, no server yet, 200, healthy",
         "4, no server yet, 200, no server yet",
     })
-    void waitsForSlowServerUnlessCauseIsKnown(
-            int delaySeconds, String cause, int status, String text) throws IOException {
+    void waitsForSlowServerUnlessCauseIsKnown(int delaySeconds, String cause, int status, String text)
+            throws IOException {
         try (var delegate = TestApi.start();
-                var api =
-                        new TestApi(
-                                TestApi.config("{}"),
-                                new SlowServers(
-                                        delegate.servers,
-                                        delaySeconds,
-                                        Optional.ofNullable(cause)))) {
+                var api = new TestApi(
+                        TestApi.config("{}"),
+                        new SlowServers(delegate.servers, delaySeconds, Optional.ofNullable(cause)))) {
             api.http.start();
 
             Wire.Response response = api.send("GET", "/v1/health/summary");
@@ -40,8 +36,7 @@ class HealthSummaryRoutesTest {
         }
     }
 
-    private record SlowServers(
-            ServerClient serverClient, int delaySeconds, Optional<String> clusterProblem)
+    private record SlowServers(ServerClient serverClient, int delaySeconds, Optional<String> clusterProblem)
             implements ServerClient.Forwarding {
         @Override
         public ApiResponse call(ServerRequest request) throws InterruptedException {

@@ -27,13 +27,12 @@ class HostExemptionTest {
     @EnumSource
     void onlyExistingTokenExemptsRequest(DefaultPolicy policy, @TempDir Path dir) throws Exception {
         String settings = "{\"acl\": {\"enabled\": true, \"tokens\": {\"default\": \"root\"}}}";
-        try (var single =
-                        new SingleServer(
-                                dir,
-                                NODE_ID,
-                                AclConfig.enabledWith(policy)
-                                        .withInitialManagement("root")
-                                        .withTrustedMembers(true));
+        try (var single = new SingleServer(
+                        dir,
+                        NODE_ID,
+                        AclConfig.enabledWith(policy)
+                                .withInitialManagement("root")
+                                .withTrustedMembers(true));
                 var api = new TestApi(TestApi.config(settings), single.server)) {
             api.http.start();
             await().until(() -> api.send("GET", "/v1/acl/tokens").status() == 200);
@@ -42,25 +41,15 @@ class HostExemptionTest {
             assertThat(api.send("PUT", "/v1/kv/a", VALUE, HOST, password, ROOT).text())
                     .isEqualTo("true");
             assertThat(api.send("GET", "/v1/kv/a?raw&token=root", HOST).text()).isEqualTo("blue");
-            assertThat(api.send("GET", "/v1/none", HOST, "Authorization: Bearer root").status())
+            assertThat(api.send("GET", "/v1/none", HOST, "Authorization: Bearer root")
+                            .status())
                     .isEqualTo(404);
-            assertThat(
-                            api.send(
-                                            "PUT",
-                                            "/v1/kv/a",
-                                            VALUE,
-                                            HOST,
-                                            ROOT,
-                                            "Origin: http://other.example")
-                                    .text())
+            assertThat(api.send("PUT", "/v1/kv/a", VALUE, HOST, ROOT, "Origin: http://other.example")
+                            .text())
                     .contains("Cross-site");
 
             for (String credentials :
-                    List.of(
-                            password,
-                            "X-Consul-Token:",
-                            "X-Consul-Token: invented",
-                            "X-Consul-Token: anonymous")) {
+                    List.of(password, "X-Consul-Token:", "X-Consul-Token: invented", "X-Consul-Token: anonymous")) {
                 assertHostRejected(api.send("GET", "/v1/status/leader", HOST, credentials));
                 assertHostRejected(api.send("GET", "/v1/none", HOST, credentials));
                 assertHostRejected(api.send("PUT", "/v1/kv/a", VALUE, HOST, credentials));
@@ -77,8 +66,7 @@ class HostExemptionTest {
 
     @Test
     void unverifiedTokenDoesNotExemptRequestWhileServersAreDown() throws IOException {
-        try (var api =
-                TestApi.start("{\"acl\": {\"enabled\": true, \"down_policy\": \"allow\"}}")) {
+        try (var api = TestApi.start("{\"acl\": {\"enabled\": true, \"down_policy\": \"allow\"}}")) {
             api.servers.failure = ApiException.noLeader();
             assertHostRejected(api.send("GET", "/v1/agent/self", HOST, ROOT));
         }

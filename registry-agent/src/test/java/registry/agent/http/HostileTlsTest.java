@@ -53,31 +53,27 @@ final class HostileTlsTest {
 
     @BeforeEach
     void start() throws Exception {
-        ((QueuedThreadPool) server.getThreadPool())
-                .setVirtualThreadsExecutor(Thread::startVirtualThread);
-        var memory =
-                new ConnectionMemory() {
-                    @Override
-                    public void onOpened(Connection connection) {
-                        charges.put(connection, 0L);
-                    }
+        ((QueuedThreadPool) server.getThreadPool()).setVirtualThreadsExecutor(Thread::startVirtualThread);
+        var memory = new ConnectionMemory() {
+            @Override
+            public void onOpened(Connection connection) {
+                charges.put(connection, 0L);
+            }
 
-                    @Override
-                    public void charge(Connection connection, long bytes) {
-                        charges.computeIfPresent(connection, (_, sum) -> sum + bytes);
-                    }
+            @Override
+            public void charge(Connection connection, long bytes) {
+                charges.computeIfPresent(connection, (_, sum) -> sum + bytes);
+            }
 
-                    @Override
-                    public void onClosed(Connection connection) {
-                        charges.remove(connection);
-                    }
-                };
-        String settings =
-                """
+            @Override
+            public void onClosed(Connection connection) {
+                charges.remove(connection);
+            }
+        };
+        String settings = """
                 {"ports": {"https": 1}, "cert_file": "%s", "key_file": "%s",
                  "limits": {"https_handshake_timeout": "1h"}}
-                """
-                        .formatted(file("server.pem"), file("server.key"));
+                """.formatted(file("server.pem"), file("server.key"));
         listeners = new HttpListeners(server, TestApi.config(settings), memory);
         listeners.open();
         for (var connector : server.getConnectors()) {
@@ -111,8 +107,7 @@ final class HostileTlsTest {
     }
 
     private SSLSocket handshake(Socket plain, Consumer<SSLParameters> settings) throws IOException {
-        var socket =
-                (SSLSocket) client.getSocketFactory().createSocket(plain, "localhost", 0, true);
+        var socket = (SSLSocket) client.getSocketFactory().createSocket(plain, "localhost", 0, true);
         SSLParameters parameters = socket.getSSLParameters();
         settings.accept(parameters);
         socket.setSSLParameters(parameters);
@@ -159,19 +154,17 @@ final class HostileTlsTest {
     @ValueSource(strings = {"TLSv1.2", "TLSv1.3"})
     void chargesLargeSessionButNotOrdinaryOne(String protocol) throws Exception {
         for (int count : new int[] {1, 2_000}) {
-            Consumer<SSLParameters> settings =
-                    parameters -> {
-                        parameters.setProtocols(new String[] {protocol});
-                        parameters.setApplicationProtocols(new String[] {"http/1.1"});
-                        parameters.setSignatureSchemes(copies(count, SCHEME));
-                    };
+            Consumer<SSLParameters> settings = parameters -> {
+                parameters.setProtocols(new String[] {protocol});
+                parameters.setApplicationProtocols(new String[] {"http/1.1"});
+                parameters.setSignatureSchemes(copies(count, SCHEME));
+            };
             client = newClient();
             try (var wire = new Wire(handshake(connect(), settings))) {
                 assertResponds(wire);
 
                 assertThat(chargedBytes())
-                        .isBetween(
-                                BYTES_PER_SCHEME * (count - 1), 2 * BYTES_PER_SCHEME * (count - 1));
+                        .isBetween(BYTES_PER_SCHEME * (count - 1), 2 * BYTES_PER_SCHEME * (count - 1));
             }
             await().until(charges::isEmpty);
         }
@@ -188,8 +181,7 @@ final class HostileTlsTest {
             } finally {
                 System.clearProperty(property);
             }
-            try (var wire =
-                    new Wire(handshake(connect(), tls -> tls.setProtocols(copies(1, "TLSv1.2"))))) {
+            try (var wire = new Wire(handshake(connect(), tls -> tls.setProtocols(copies(1, "TLSv1.2"))))) {
                 assertResponds(wire);
             }
         }
@@ -233,12 +225,11 @@ final class HostileTlsTest {
         try (Socket plain = connect()) {
             SSLSocket socket = handshake(plain, _ -> {});
             assertResponds(new Wire(socket));
-            var updates =
-                    new FutureTask<>(() -> {
-                        while (true) {
-                            socket.startHandshake();
-                        }
-                    });
+            var updates = new FutureTask<>(() -> {
+                while (true) {
+                    socket.startHandshake();
+                }
+            });
 
             Thread.startVirtualThread(updates);
 

@@ -32,20 +32,15 @@ class Http2Test {
     private HttpClient client;
 
     private void start(String extraSettings) throws Exception {
-        api =
-                TestApi.start(
-                        """
+        api = TestApi.start("""
                         {"ports": {"https": 1}, "cert_file": "%s", "key_file": "%s" %s}
-                        """
-                                .formatted(file("server.pem"), file("server.key"), extraSettings));
-        client =
-                HttpClient.newBuilder()
-                        .version(HttpClient.Version.HTTP_2)
-                        .sslContext(
-                                new TlsFiles(new TlsFile("ca", file("ca.pem")), null, null)
-                                        .load(TlsFiles.Trust.CA)
-                                        .context())
-                        .build();
+                        """.formatted(file("server.pem"), file("server.key"), extraSettings));
+        client = HttpClient.newBuilder()
+                .version(HttpClient.Version.HTTP_2)
+                .sslContext(new TlsFiles(new TlsFile("ca", file("ca.pem")), null, null)
+                        .load(TlsFiles.Trust.CA)
+                        .context())
+                .build();
         HttpResponse<String> first = client.send(get("/v1/kv/none"), BodyHandlers.ofString());
         assertThat(first.statusCode()).isEqualTo(404);
         assertThat(first.version()).isEqualTo(HttpClient.Version.HTTP_2);
@@ -86,8 +81,7 @@ class Http2Test {
     }
 
     /**
-     * The number of concurrent streams and the rate of cancellations in this test both exceed
-     * Jetty's default limits.
+     * The number of concurrent streams and the rate of cancellations in this test both exceed Jetty's default limits.
      */
     @Test
     void keepsConnectionWhenManyQueriesAreCanceled() throws Exception {
@@ -128,10 +122,9 @@ class Http2Test {
         start("");
         var proceed = new CountDownLatch(1);
         api.servers.writeBarrier = proceed;
-        HttpRequest put =
-                HttpRequest.newBuilder(uri("/v1/kv/a"))
-                        .PUT(HttpRequest.BodyPublishers.ofString("x"))
-                        .build();
+        HttpRequest put = HttpRequest.newBuilder(uri("/v1/kv/a"))
+                .PUT(HttpRequest.BodyPublishers.ofString("x"))
+                .build();
         var write = client.sendAsync(put, BodyHandlers.ofString());
         await().until(() -> api.servers.writes.size() == 1);
         // The agent handles resets in order, so the end of this query proves that it saw both.
@@ -167,12 +160,9 @@ class Http2Test {
     void acceptsBodyWithoutContentLength() throws Exception {
         start("");
         var body = new byte[100_000];
-        HttpRequest put =
-                HttpRequest.newBuilder(uri("/v1/kv/a"))
-                        .PUT(
-                                HttpRequest.BodyPublishers.ofInputStream(
-                                        () -> new ByteArrayInputStream(body)))
-                        .build();
+        HttpRequest put = HttpRequest.newBuilder(uri("/v1/kv/a"))
+                .PUT(HttpRequest.BodyPublishers.ofInputStream(() -> new ByteArrayInputStream(body)))
+                .build();
         assertThat(client.send(put, BodyHandlers.ofString()).body()).isEqualTo("true");
         assertThat(api.servers.values.get("a")).hasSize(body.length);
     }
@@ -205,8 +195,7 @@ class Http2Test {
     @Test
     void endsLogStreamWhenClientCloses() throws Exception {
         start("");
-        HttpResponse<InputStream> log =
-                client.send(get("/v1/agent/monitor"), BodyHandlers.ofInputStream());
+        HttpResponse<InputStream> log = client.send(get("/v1/agent/monitor"), BodyHandlers.ofInputStream());
         assertThat(log.statusCode()).isEqualTo(200);
         assertThat(api.http.openStreamCount()).isEqualTo(1);
         log.body().close();
@@ -217,11 +206,10 @@ class Http2Test {
     void acceptsSameOriginWrite() throws Exception {
         start("");
         String origin = "https://localhost:" + api.http.securePort();
-        HttpRequest write =
-                HttpRequest.newBuilder(uri("/v1/kv/a"))
-                        .header("Origin", origin)
-                        .PUT(HttpRequest.BodyPublishers.ofString("x"))
-                        .build();
+        HttpRequest write = HttpRequest.newBuilder(uri("/v1/kv/a"))
+                .header("Origin", origin)
+                .PUT(HttpRequest.BodyPublishers.ofString("x"))
+                .build();
         assertThat(client.send(write, BodyHandlers.ofString()).statusCode()).isEqualTo(200);
     }
 }

@@ -19,10 +19,7 @@ class HttpAccessRulesTest {
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
     private static final InetAddress REMOTE = InetAddress.ofLiteral("10.0.0.9");
 
-    private final HttpAccessRules rules =
-            new HttpAccessRules(
-                    TestApi.config(
-                            """
+    private final HttpAccessRules rules = new HttpAccessRules(TestApi.config("""
                             {"http_config": {"allowed_hosts": ["Registry.Example.org."]}, "alt_domain": "alt"}
                             """));
 
@@ -84,10 +81,7 @@ class HttpAccessRulesTest {
         assertThat(isAccepted(host, null, "curl/8.5.0")).isTrue();
     }
 
-    /**
-     * Browser detection cannot rely on the User-Agent header alone, because Firefox lets a page
-     * override it.
-     */
+    /** Browser detection cannot rely on the User-Agent header alone, because Firefox lets a page override it. */
     @Test
     void detectsBrowsersByMandatoryHeaders() {
         var page = new HashMap<>(Map.of("Host", "rebound.example", "Accept-Language", ""));
@@ -97,8 +91,8 @@ class HttpAccessRulesTest {
     }
 
     /**
-     * Sidecars and Docker Desktop forward requests from a loopback address and keep the private
-     * host name that the client used.
+     * Sidecars and Docker Desktop forward requests from a loopback address and keep the private host name that the
+     * client used.
      */
     @ParameterizedTest
     @ValueSource(
@@ -127,8 +121,7 @@ class HttpAccessRulesTest {
         assertThat(isAccepted("consul:8500", LOOPBACK, userAgent)).isTrue();
         assertThat(isAccepted("consul.example.com", REMOTE, userAgent)).isTrue();
         assertThat(isAccepted("rebound.example", LOOPBACK, userAgent)).isFalse();
-        var spoofingPage =
-                Map.of("Host", "consul", "User-Agent", userAgent, "Accept-Language", "en");
+        var spoofingPage = Map.of("Host", "consul", "User-Agent", userAgent, "Accept-Language", "en");
         assertThat(rules.hostError(LOOPBACK, spoofingPage::get)).isNotNull();
     }
 
@@ -148,8 +141,7 @@ class HttpAccessRulesTest {
     }
 
     @ParameterizedTest
-    @ValueSource(
-            strings = {"consul-server", "myconsul", "consul.local", "consul.infra.svc", "a.consul"})
+    @ValueSource(strings = {"consul-server", "myconsul", "consul.local", "consul.infra.svc", "a.consul"})
     void rejectsNamesThatResembleConsulFromBrowsers(String host) {
         assertThat(isAccepted(host, REMOTE, BROWSER)).isFalse();
     }
@@ -172,8 +164,7 @@ class HttpAccessRulesTest {
     void ignoresForwardedHostHeader() {
         var headers = Map.of("Host", "rebound.example", "X-Forwarded-Host", "localhost");
         assertThat(rules.hostError(LOOPBACK, headers::get))
-                .isEqualTo(
-                        "Host \"rebound.example\" is not allowed; to allow it, add it to http_config.allowed_hosts");
+                .isEqualTo("Host \"rebound.example\" is not allowed; to allow it, add it to http_config.allowed_hosts");
     }
 
     @Test
@@ -184,7 +175,8 @@ class HttpAccessRulesTest {
             assertThat(wire.response().status()).isEqualTo(200);
             assertThat(api.send("GET", "/v1/none", "Host: rebound.example").status())
                     .isEqualTo(403);
-            assertThat(api.send("GET", "/v1/none", "Host: consul", "Accept-Language:").status())
+            assertThat(api.send("GET", "/v1/none", "Host: consul", "Accept-Language:")
+                            .status())
                     .isEqualTo(403);
         }
     }

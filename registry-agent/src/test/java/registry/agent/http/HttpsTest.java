@@ -64,14 +64,11 @@ class HttpsTest {
      * @param server the name of the server certificate, or empty for none
      */
     private void start(String server, String extraSettings) throws IOException {
-        String certificateSettings =
-                server.isEmpty()
-                        ? ""
-                        : "\"cert_file\": \"%s\", \"key_file\": \"%s\","
-                                .formatted(file(server + ".pem"), file(server + ".key"));
-        startWith(
-                certificateSettings
-                        + "\"ca_file\": \"%s\" %s".formatted(file("ca.pem"), extraSettings));
+        String certificateSettings = server.isEmpty()
+                ? ""
+                : "\"cert_file\": \"%s\", \"key_file\": \"%s\","
+                        .formatted(file(server + ".pem"), file(server + ".key"));
+        startWith(certificateSettings + "\"ca_file\": \"%s\" %s".formatted(file("ca.pem"), extraSettings));
     }
 
     private void startWith(String settings) throws IOException {
@@ -88,12 +85,8 @@ class HttpsTest {
         return new ClientTls(
                 new TlsFiles(
                         ca.isEmpty() ? null : new TlsFile("-ca-file", file(ca + ".pem")),
-                        client.isEmpty()
-                                ? null
-                                : new TlsFile("-client-cert", file(client + ".pem")),
-                        client.isEmpty()
-                                ? null
-                                : new TlsFile("-client-key", file(client + ".key"))),
+                        client.isEmpty() ? null : new TlsFile("-client-cert", file(client + ".pem")),
+                        client.isEmpty() ? null : new TlsFile("-client-key", file(client + ".key"))),
                 true,
                 serverName,
                 OPTIONS);
@@ -107,8 +100,7 @@ class HttpsTest {
         return RegistryClient.shortLived(URI.create(agent), Map.of(), tls);
     }
 
-    private static RegistryClient.Response get(RegistryClient client)
-            throws IOException, InterruptedException {
+    private static RegistryClient.Response get(RegistryClient client) throws IOException, InterruptedException {
         return client.get("/v1/status/leader", Duration.ofSeconds(30));
     }
 
@@ -139,8 +131,8 @@ class HttpsTest {
         "http,  --http1.1, elsewhere.example,       403"
     })
     @RequiresPrograms("curl")
-    void allowsHostThatCertificateCoversOnlyOverHttps(
-            String scheme, String version, String host, String status) throws Exception {
+    void allowsHostThatCertificateCoversOnlyOverHttps(String scheme, String version, String host, String status)
+            throws Exception {
         start("elsewhere", "");
         int port = scheme.equals("https") ? api.http.securePort() : api.http.port();
         String command =
@@ -157,8 +149,8 @@ class HttpsTest {
     }
 
     /**
-     * The client's error message must explain each handshake failure, whether the client receives a
-     * TLS alert or only sees the connection close.
+     * The client's error message must explain each handshake failure, whether the client receives a TLS alert or only
+     * sees the connection close.
      */
     @ParameterizedTest
     @CsvSource(
@@ -175,8 +167,7 @@ class HttpsTest {
                 "server    ~ ca       ~ stranger ~   ~ .*the agent (rejected the connection .*; check that|may have rejected) the certificate in -client-cert: .*stranger.pem.*",
                 "server    ~ ca       ~ expired  ~   ~ -client-cert: .*expired.pem: the certificate expired at .*"
             })
-    void explainsFailedHandshake(
-            String server, String ca, String client, String serverName, String message)
+    void explainsFailedHandshake(String server, String ca, String client, String serverName, String message)
             throws Exception {
         start(text(server), ", \"verify_incoming_https\": true");
         assertThatThrownBy(() -> get(client(tls(text(ca), text(client), text(serverName)))))
@@ -192,12 +183,10 @@ class HttpsTest {
     @Test
     void reportsSchemeMismatch() throws Exception {
         start("server", "");
-        assertThatThrownBy(() ->
-                        get(client("https://localhost:" + api.http.port(), tls("ca", "", ""))))
+        assertThatThrownBy(() -> get(client("https://localhost:" + api.http.port(), tls("ca", "", ""))))
                 .hasMessageContaining("server gave HTTP response to HTTPS client");
-        assertThat(
-                        get(client("http://localhost:" + api.http.securePort(), tls("ca", "", "")))
-                                .text())
+        assertThat(get(client("http://localhost:" + api.http.securePort(), tls("ca", "", "")))
+                        .text())
                 .isEqualTo("Client sent an HTTP request to an HTTPS server.\n");
     }
 
@@ -261,8 +250,7 @@ class HttpsTest {
                     case "none" -> Files.delete(key);
                     default -> copy(bad, certificate, key);
                 }
-                assertThatThrownBy(() -> api.http.reloadTls(api.config))
-                        .isInstanceOf(IOException.class);
+                assertThatThrownBy(() -> api.http.reloadTls(api.config)).isInstanceOf(IOException.class);
                 assertThat(subject(tls)).as(bad).isEqualTo("CN=renewed");
             }
             old.get("/v1/kv/none");
@@ -294,8 +282,7 @@ class HttpsTest {
             wire.get("/v1/kv/none");
             assertThat(wire.response().status()).isEqualTo(404);
             var presented =
-                    (X509Certificate)
-                            ((SSLSocket) wire.socket).getSession().getPeerCertificates()[0];
+                    (X509Certificate) ((SSLSocket) wire.socket).getSession().getPeerCertificates()[0];
             return presented.getSubjectX500Principal().getName();
         }
     }
@@ -305,9 +292,7 @@ class HttpsTest {
         start("server", ", \"limits\": {\"https_handshake_timeout\": \"2s\"}");
         // Retry the first connection, because even a valid handshake can exceed the 2-second
         // timeout on a busy host.
-        try (Wire established =
-                        await().ignoreExceptions()
-                                .until(this::establishConnection, Objects::nonNull);
+        try (Wire established = await().ignoreExceptions().until(this::establishConnection, Objects::nonNull);
                 var silent = new Wire(api.http.securePort())) {
             assertThat(silent.isClosed()).isTrue();
             established.get("/v1/kv/none");
@@ -327,8 +312,7 @@ class HttpsTest {
         String certificate = "\"cert_file\": \"" + file("server.pem") + "\", ";
         assertThatThrownBy(() -> startWith(certificate + "\"key_file\": \"/none\""))
                 .hasMessage("key_file: failed to read /none: no such file or directory");
-        assertThatThrownBy(() ->
-                        startWith(certificate + "\"key_file\": \"" + file("client.key") + "\""))
+        assertThatThrownBy(() -> startWith(certificate + "\"key_file\": \"" + file("client.key") + "\""))
                 .hasMessageMatching(
                         "key_file: .*client.key: the key does not match the certificate in cert_file: .*server.pem");
     }

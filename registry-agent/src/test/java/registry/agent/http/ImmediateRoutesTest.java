@@ -27,24 +27,22 @@ import registry.api.ApiException;
 import registry.rpc.RouteFlag;
 import registry.server.config.AclConfig;
 
-/**
- * Tests that in-memory reads never block, because a server runs them on a Jetty selector thread.
- */
+/** Tests that in-memory reads never block, because a server runs them on a Jetty selector thread. */
 class ImmediateRoutesTest {
-    private static final List<String> BLOCKING_EVENTS =
-            List.of(
-                    "jdk.ThreadPark",
-                    "jdk.ThreadSleep",
-                    "jdk.JavaMonitorWait",
-                    "jdk.FileRead",
-                    "jdk.FileWrite",
-                    "jdk.FileForce",
-                    "jdk.SocketRead",
-                    "jdk.SocketWrite");
+    private static final List<String> BLOCKING_EVENTS = List.of(
+            "jdk.ThreadPark",
+            "jdk.ThreadSleep",
+            "jdk.JavaMonitorWait",
+            "jdk.FileRead",
+            "jdk.FileWrite",
+            "jdk.FileForce",
+            "jdk.SocketRead",
+            "jdk.SocketWrite");
 
     private static final String NODE = "11111111-2222-3333-4444-555555555501";
 
-    @TempDir Path dir;
+    @TempDir
+    Path dir;
 
     /** Uses Java Flight Recorder to detect any blocking on the calling thread. */
     @Test
@@ -65,9 +63,7 @@ class ImmediateRoutesTest {
                     }
                 }
             }
-            assertThat(requests.keySet())
-                    .extracting(Route::path)
-                    .contains("/v1/health/service/", "/v1/kv/");
+            assertThat(requests.keySet()).extracting(Route::path).contains("/v1/health/service/", "/v1/kv/");
             BLOCKING_EVENTS.forEach(event -> recording.enable(event).withThreshold(Duration.ZERO));
             recording.start();
             for (Route route : requests.keySet()) {
@@ -113,7 +109,8 @@ class ImmediateRoutesTest {
         var events = new ArrayList<RecordedEvent>();
         for (RecordedEvent event : RecordingFile.readAllEvents(file)) {
             if (event.getThread() != null
-                    && event.getThread().getJavaThreadId() == Thread.currentThread().threadId()) {
+                    && event.getThread().getJavaThreadId()
+                            == Thread.currentThread().threadId()) {
                 events.add(event);
             }
         }

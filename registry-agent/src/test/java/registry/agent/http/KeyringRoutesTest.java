@@ -14,15 +14,13 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.gossip.keyring.KeyringReport;
 import registry.api.json.Json;
 
-/**
- * Tests the gossip keyring endpoints. The expected responses are based on recordings of Consul
- * 1.9.8.
- */
+/** Tests the gossip keyring endpoints. The expected responses are based on recordings of Consul 1.9.8. */
 class KeyringRoutesTest {
     private static final String PATH = "/v1/operator/keyring";
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 
-    @AutoClose private TestApi api;
+    @AutoClose
+    private TestApi api;
 
     @BeforeEach
     void start() throws IOException {
@@ -32,28 +30,19 @@ class KeyringRoutesTest {
     @Test
     void listsKeyCountsByPool() throws IOException {
         api.members.keyringReport =
-                new KeyringReport(
-                        3,
-                        new TreeMap<>(Map.of(KEY, 3)),
-                        new TreeMap<>(Map.of(KEY, 2)),
-                        new TreeMap<>());
+                new KeyringReport(3, new TreeMap<>(Map.of(KEY, 3)), new TreeMap<>(Map.of(KEY, 2)), new TreeMap<>());
         assertThat(Json.tree(api.send("GET", PATH + "?local-only=1").body()))
-                .isEqualTo(
-                        Json.tree(
-                                """
+                .isEqualTo(Json.tree("""
                                 [{"WAN":true,"Datacenter":"dc1","Segment":"","Keys":{"%1$s":1},"PrimaryKeys":{"%1$s":1},"NumNodes":1},
                                  {"WAN":false,"Datacenter":"dc1","Segment":"","Keys":{"%1$s":3},"PrimaryKeys":{"%1$s":2},"NumNodes":3}]
-                                """
-                                        .formatted(KEY)
-                                        .getBytes(UTF_8)));
+                                """.formatted(KEY).getBytes(UTF_8)));
         assertThat(api.members.keyringRequests).containsExactly("LIST  here");
     }
 
     @ParameterizedTest
     @CsvSource({"POST, INSTALL", "PUT, USE", "DELETE, REMOVE"})
     void mapsHttpMethodToKeyringOperation(String method, String op) throws IOException {
-        api.members.keyringReport =
-                new KeyringReport(1, new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
+        api.members.keyringReport = new KeyringReport(1, new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
         byte[] body = "{\"Key\": \"%s\"}".formatted(KEY).getBytes(UTF_8);
         var response = api.send(method, PATH, body);
         assertThat(response.status()).as(response.text()).isEqualTo(200);

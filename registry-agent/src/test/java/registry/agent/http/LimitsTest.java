@@ -20,11 +20,12 @@ import registry.api.ApiException;
 import registry.common.limit.MemoryBudget;
 
 /**
- * Tests how the HTTP server handles oversized and malformed requests, and how it enforces
- * connection limits and access restrictions.
+ * Tests how the HTTP server handles oversized and malformed requests, and how it enforces connection limits and access
+ * restrictions.
  */
 class LimitsTest {
-    @AutoClose private TestApi api;
+    @AutoClose
+    private TestApi api;
 
     @BeforeEach
     void start() throws IOException {
@@ -32,8 +33,8 @@ class LimitsTest {
     }
 
     /**
-     * The response must include {@code Connection: close}. Otherwise clients would reuse a
-     * connection that the server has closed.
+     * The response must include {@code Connection: close}. Otherwise clients would reuse a connection that the server
+     * has closed.
      */
     @Test
     void sendsConnectionCloseForMalformedRequest() throws IOException {
@@ -54,13 +55,11 @@ class LimitsTest {
     @Test
     void acceptsChunkedBody() throws IOException {
         try (Wire wire = api.wire()) {
-            wire.send(
-                    "PUT /v1/kv/c HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n");
+            wire.send("PUT /v1/kv/c HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n");
             wire.send("5\r\nhello\r\n");
             wire.send("6\r\n world\r\n0\r\n\r\n");
             assertThat(wire.response().text()).isEqualTo("true");
-            assertThat(api.servers.values.get("c"))
-                    .isEqualTo("hello world".getBytes(StandardCharsets.UTF_8));
+            assertThat(api.servers.values.get("c")).isEqualTo("hello world".getBytes(StandardCharsets.UTF_8));
             wire.get("/v1/kv/c?raw");
             assertThat(wire.response().text()).isEqualTo("hello world");
         }
@@ -75,9 +74,8 @@ class LimitsTest {
     }
 
     /**
-     * The server must read and discard a small body of a rejected request, because closing the
-     * connection early would cause an error in a client that is still sending. If the body is
-     * large, the server closes the connection instead.
+     * The server must read and discard a small body of a rejected request, because closing the connection early would
+     * cause an error in a client that is still sending. If the body is large, the server closes the connection instead.
      */
     @Test
     void drainsBodyOfRejectedRequest() throws IOException {
@@ -88,8 +86,7 @@ class LimitsTest {
                 wire.send("cd");
                 assertThat(wire.response().status()).isEqualTo(404);
             }
-            wire.send(
-                    "PUT /v1/none HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000000\r\n\r\n");
+            wire.send("PUT /v1/none HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000000\r\n\r\n");
             assertThat(wire.response().header("Connection")).isEqualTo("close");
         }
     }
@@ -97,8 +94,7 @@ class LimitsTest {
     @Test
     void rejectsOversizedBodyWithoutReadingIt() throws IOException {
         try (Wire wire = api.wire()) {
-            wire.send(
-                    "PUT /v1/kv/x HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000000000\r\n\r\n");
+            wire.send("PUT /v1/kv/x HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000000000\r\n\r\n");
             assertThat(wire.response().status()).isEqualTo(413);
         }
         try (Wire wire = api.wire()) {
@@ -111,8 +107,7 @@ class LimitsTest {
     @Test
     void supportsExpectContinue() throws IOException {
         try (Wire wire = api.wire()) {
-            wire.send(
-                    "PUT /v1/kv/x HTTP/1.1\r\nHost: localhost\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\n");
+            wire.send("PUT /v1/kv/x HTTP/1.1\r\nHost: localhost\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\n");
             wire.send("abc");
             assertThat(wire.response().text()).isEqualTo("true");
         }
@@ -121,8 +116,7 @@ class LimitsTest {
     @Test
     void rejectsDeeplyNestedJson() throws IOException {
         String deep = "{\"Node\":" + "[".repeat(100_000) + "]".repeat(100_000) + "}";
-        var response =
-                api.send("PUT", "/v1/catalog/register", deep.getBytes(StandardCharsets.UTF_8));
+        var response = api.send("PUT", "/v1/catalog/register", deep.getBytes(StandardCharsets.UTF_8));
         assertThat(response.status()).isEqualTo(400);
         assertThat(response.text()).startsWith("Request decode failed: ");
     }
@@ -133,17 +127,18 @@ class LimitsTest {
         assertThat(api.send("PUT", "/v1/kv/x", value, "Content-Encoding: gzip").text())
                 .isEqualTo("true");
         assertThat(api.servers.values.get("x")).isEqualTo(value);
-        assertThat(
-                        api.send("PUT", "/v1/catalog/register", value, "Content-Encoding: gzip")
-                                .status())
+        assertThat(api.send("PUT", "/v1/catalog/register", value, "Content-Encoding: gzip")
+                        .status())
                 .isEqualTo(400);
     }
 
     @Test
     void limitsHeadersToOneMebibyte() throws IOException {
         String large = "x".repeat(1_000_000);
-        assertThat(api.send("GET", "/v1/kv/x", "Cookie: session=" + large).status()).isEqualTo(404);
-        assertThat(api.send("GET", "/v1/kv/x", "Cookie: " + large + large).status()).isEqualTo(431);
+        assertThat(api.send("GET", "/v1/kv/x", "Cookie: session=" + large).status())
+                .isEqualTo(404);
+        assertThat(api.send("GET", "/v1/kv/x", "Cookie: " + large + large).status())
+                .isEqualTo(431);
         assertThat(api.send("GET", "/v1/kv/" + "k".repeat(8_000)).status()).isEqualTo(404);
     }
 
@@ -156,10 +151,7 @@ class LimitsTest {
                 assertThat(wire.response().status()).isEqualTo(404);
             }
             wire.request(
-                    "GET",
-                    "/v1/kv/x",
-                    null,
-                    Collections.nCopies(256, "X: y").toArray(String[]::new));
+                    "GET", "/v1/kv/x", null, Collections.nCopies(256, "X: y").toArray(String[]::new));
             assertThat(wire.response().status()).isEqualTo(431);
         }
     }
@@ -181,16 +173,17 @@ class LimitsTest {
                 }
             }
             awaitWakeUp()
-                    .until(() -> wires.stream().filter(LimitsTest::isClosedByAgent).count() >= 9);
+                    .until(() ->
+                            wires.stream().filter(LimitsTest::isClosedByAgent).count() >= 9);
             assertThat(many.send("GET", "/v1/kv/x").status()).isEqualTo(404);
             for (Wire wire : wires) {
                 wire.close();
             }
             awaitWakeUp()
                     .ignoreExceptionsInstanceOf(SocketException.class)
-                    .until(() ->
-                            many.send("GET", "/v1/kv/x", "X: " + "x".repeat(900_000)).status()
-                                    == 404);
+                    .until(() -> many.send("GET", "/v1/kv/x", "X: " + "x".repeat(900_000))
+                                    .status()
+                            == 404);
         }
     }
 
@@ -205,15 +198,14 @@ class LimitsTest {
 
     @Test
     void rejectsMalformedHttp() throws IOException {
-        for (String bytes :
-                List.of(
-                        "\0\1\2\r\n\r\n",
-                        "GET\r\n\r\n",
-                        "GET /\r\n\r\n",
-                        "GET /v1/kv/x HTTP/9.9\r\nHost: x\r\n\r\n",
-                        "GET /v1/kv/x HTTP/1.1\r\n\r\n",
-                        "PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nContent-Length: -5\r\n\r\n",
-                        "PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n\r\n")) {
+        for (String bytes : List.of(
+                "\0\1\2\r\n\r\n",
+                "GET\r\n\r\n",
+                "GET /\r\n\r\n",
+                "GET /v1/kv/x HTTP/9.9\r\nHost: x\r\n\r\n",
+                "GET /v1/kv/x HTTP/1.1\r\n\r\n",
+                "PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nContent-Length: -5\r\n\r\n",
+                "PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n\r\n")) {
             try (Wire wire = api.wire()) {
                 wire.send(bytes);
                 assertThat(wire.response().status()).as(bytes).isBetween(400, 499);
@@ -240,18 +232,13 @@ class LimitsTest {
         }
     }
 
-    /**
-     * The agent must deny a request with an unknown token without waiting for the client to upload
-     * the body.
-     */
+    /** The agent must deny a request with an unknown token without waiting for the client to upload the body. */
     @Test
     void deniesUnknownTokenBeforeReadingLargeBody() throws IOException {
         try (var guarded = TestApi.start("{\"acl\": {\"enabled\": true}}")) {
-            guarded.servers.failure =
-                    new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found");
+            guarded.servers.failure = new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found");
             try (Wire wire = guarded.wire()) {
-                wire.send(
-                        "PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nX-Consul-Token: no\r\nContent-Length: 400000\r\n\r\n");
+                wire.send("PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nX-Consul-Token: no\r\nContent-Length: 400000\r\n\r\n");
                 assertThat(wire.response().status()).isEqualTo(403);
             }
             assertThat(guarded.servers.writes).isEmpty();
@@ -269,10 +256,9 @@ class LimitsTest {
         }
         // Retry on I/O errors, because the server closes an excess connection if its request does
         // not arrive within two seconds.
-        Wire.Response response =
-                awaitWakeUp()
-                        .ignoreExceptionsInstanceOf(IOException.class)
-                        .until(() -> api.send("GET", "/v1/kv/none"), Objects::nonNull);
+        Wire.Response response = awaitWakeUp()
+                .ignoreExceptionsInstanceOf(IOException.class)
+                .until(() -> api.send("GET", "/v1/kv/none"), Objects::nonNull);
         assertThat(response.status()).isEqualTo(429);
         assertThat(response.text()).contains("limits.http_max_conns_per_client");
         for (Wire wire : wires) {
@@ -280,8 +266,8 @@ class LimitsTest {
         }
         awaitWakeUp()
                 .ignoreExceptionsInstanceOf(IOException.class)
-                .untilAsserted(
-                        () -> assertThat(api.send("GET", "/v1/kv/none").status()).isEqualTo(404));
+                .untilAsserted(() ->
+                        assertThat(api.send("GET", "/v1/kv/none").status()).isEqualTo(404));
     }
 
     @Test
@@ -289,65 +275,45 @@ class LimitsTest {
         byte[] body = {1};
         assertThat(api.send("PUT", "/v1/kv/x", body, "Host: 127.0.0.1:8500").status())
                 .isEqualTo(200);
-        var foreign =
-                api.send(
-                        "PUT",
-                        "/v1/kv/x",
-                        body,
-                        "Host: 127.0.0.1:8500",
-                        "Origin: http://evil.example");
+        var foreign = api.send("PUT", "/v1/kv/x", body, "Host: 127.0.0.1:8500", "Origin: http://evil.example");
         assertThat(foreign.status()).isEqualTo(403);
-        assertThat(
-                        api.send(
-                                        "PUT",
-                                        "/v1/kv/x",
-                                        body,
-                                        "Host: 127.0.0.1:8500",
-                                        "Sec-Fetch-Site: cross-site")
-                                .status())
+        assertThat(api.send("PUT", "/v1/kv/x", body, "Host: 127.0.0.1:8500", "Sec-Fetch-Site: cross-site")
+                        .status())
                 .isEqualTo(403);
         assertThat(api.send("PUT", "/v1/kv/x", body, "Host: x", "Origin: null").status())
                 .isEqualTo(403);
-        assertThat(
-                        api.send(
-                                        "PUT",
-                                        "/v1/kv/x",
-                                        body,
-                                        "Host: localhost:8500",
-                                        "Origin: http://localhost:8500",
-                                        "Sec-Fetch-Site: same-origin")
-                                .status())
+        assertThat(api.send(
+                                "PUT",
+                                "/v1/kv/x",
+                                body,
+                                "Host: localhost:8500",
+                                "Origin: http://localhost:8500",
+                                "Sec-Fetch-Site: same-origin")
+                        .status())
                 .isEqualTo(200);
     }
 
     @Test
     void restrictsWritesToAllowedNetworks() throws IOException {
-        try (var guarded =
-                TestApi.start("{\"http_config\": {\"allow_write_http_from\": [\"10.0.0.0/8\"]}}")) {
+        try (var guarded = TestApi.start("{\"http_config\": {\"allow_write_http_from\": [\"10.0.0.0/8\"]}}")) {
             var response = guarded.send("PUT", "/v1/kv/x", new byte[] {1});
             assertThat(response.status()).isEqualTo(403);
             assertThat(response.text()).isEqualTo("Access is restricted");
             assertThat(guarded.send("GET", "/v1/kv/x").status()).isEqualTo(404);
         }
-        try (var open =
-                TestApi.start(
-                        "{\"http_config\": {\"allow_write_http_from\": [\"127.0.0.0/8\"]}}")) {
+        try (var open = TestApi.start("{\"http_config\": {\"allow_write_http_from\": [\"127.0.0.0/8\"]}}")) {
             assertThat(open.send("PUT", "/v1/kv/x", new byte[] {1}).status()).isEqualTo(200);
         }
     }
 
     @Test
     void reportsAddressWhenPortIsInUse() throws IOException {
-        var config =
-                TestConfigs.with(
-                        TestApi.config("{}"),
-                        "ports",
-                        new registry.agent.config.AgentConfig.Ports(
-                                -1, api.http.port(), -1, -1, -1, -1));
+        var config = TestConfigs.with(
+                TestApi.config("{}"),
+                "ports",
+                new registry.agent.config.AgentConfig.Ports(-1, api.http.port(), -1, -1, -1, -1));
         try (var second = new TestApi(config, api.servers)) {
-            assertThat(
-                            org.assertj.core.api.Assertions.catchThrowableOfType(
-                                    IOException.class, second.http::start))
+            assertThat(org.assertj.core.api.Assertions.catchThrowableOfType(IOException.class, second.http::start))
                     .hasMessageContaining("ports.http: listen tcp 127.0.0.1:" + api.http.port())
                     .hasMessageContaining("in use");
         }

@@ -20,12 +20,12 @@ import registry.common.limit.ClientQuota;
 import registry.common.limit.MemoryBudget;
 import registry.rpc.RouteFlag;
 
-/**
- * Tests that the memory budgets of the HTTP API hold, and that ordinary use does not notice them.
- */
+/** Tests that the memory budgets of the HTTP API hold, and that ordinary use does not notice them. */
 class MemoryBudgetsTest {
 
-    @AutoClose private TestApi api;
+    @AutoClose
+    private TestApi api;
+
     private final List<ClientQuota.Permit> permits = new ArrayList<>();
 
     @BeforeEach
@@ -52,12 +52,9 @@ class MemoryBudgetsTest {
         exhaust(quota);
         List<Wire> pending = new ArrayList<>();
         for (Route route : api.http.routes().all()) {
-            if (!route.method().equals("GET")
-                    && !route.is(RouteFlag.CHECK_UPDATE)
-                    && !route.is(RouteFlag.UPLOAD)) {
+            if (!route.method().equals("GET") && !route.is(RouteFlag.CHECK_UPDATE) && !route.is(RouteFlag.UPLOAD)) {
                 pending.add(api.wire());
-                pending.getLast()
-                        .request(route.method(), route.path().replace("*", "x"), new byte[9]);
+                pending.getLast().request(route.method(), route.path().replace("*", "x"), new byte[9]);
             }
         }
         assertThat(pending).hasSizeGreaterThan(40);
@@ -100,9 +97,8 @@ class MemoryBudgetsTest {
             if (random.nextBoolean()) {
                 int length = random.nextInt(1, 500_000);
                 int sent = random.nextInt(length);
-                stalled.send(
-                        "PUT /v1/kv/slow HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s"
-                                .formatted(length, "x".repeat(sent)));
+                stalled.send("PUT /v1/kv/slow HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s"
+                        .formatted(length, "x".repeat(sent)));
                 unsentBytes.put(stalled, length - sent);
             } else {
                 stalled.get("/v1/agent/checks");
@@ -124,14 +120,9 @@ class MemoryBudgetsTest {
     @Test
     void checkResultsAndReadsNeedNoQuota() throws IOException {
         put("/v1/agent/check/register", "{\"Name\": \"c\", \"TTL\": \"1h\"}");
-        exhaust(
-                api.http.writes.forSize(0),
-                api.http.writes.forSize(Long.MAX_VALUE),
-                api.http.blockingQueries);
+        exhaust(api.http.writes.forSize(0), api.http.writes.forSize(Long.MAX_VALUE), api.http.blockingQueries);
         put("/v1/agent/check/fail/c", "");
-        put(
-                "/v1/agent/check/update/c",
-                "{\"Status\": \"passing\", \"Output\": \"%s\"}".formatted("x".repeat(4096)));
+        put("/v1/agent/check/update/c", "{\"Status\": \"passing\", \"Output\": \"%s\"}".formatted("x".repeat(4096)));
         assertThat(api.local.checks().get("c").status()).isEqualTo("passing");
         assertThat(api.send("GET", "/v1/status/leader").status()).isEqualTo(200);
     }
@@ -144,21 +135,18 @@ class MemoryBudgetsTest {
         String hash = api.send("GET", "/v1/agent/service/web").header("X-Consul-Contenthash");
         exhaust(api.http.blockingQueries);
         for (String changed :
-                List.of(
-                        "/v1/kv/a?index=" + (index - 1),
-                        "/v1/agent/service/web?hash=old",
-                        "/v1/event/list?index=7")) {
+                List.of("/v1/kv/a?index=" + (index - 1), "/v1/agent/service/web?hash=old", "/v1/event/list?index=7")) {
             assertThat(api.send("GET", changed).status()).as(changed).isEqualTo(200);
         }
-        for (String unchanged :
-                List.of(
-                        "/v1/kv/a?index=" + index,
-                        "/v1/kv/a?index=" + (index + 100),
-                        "/v1/agent/service/web?hash=" + hash,
-                        "/v1/event/list?index=1")) {
+        for (String unchanged : List.of(
+                "/v1/kv/a?index=" + index,
+                "/v1/kv/a?index=" + (index + 100),
+                "/v1/agent/service/web?hash=" + hash,
+                "/v1/event/list?index=1")) {
             Wire.Response response = api.send("GET", unchanged);
             assertThat(response.status()).as(unchanged).isEqualTo(500);
-            assertThat(response.text()).isEqualTo(MemoryBudget.tooManyBlockingQueries().text());
+            assertThat(response.text())
+                    .isEqualTo(MemoryBudget.tooManyBlockingQueries().text());
         }
         assertThat(api.send("GET", "/v1/agent/monitor").status()).isEqualTo(500);
     }
@@ -167,14 +155,12 @@ class MemoryBudgetsTest {
     void streamsLargeResponsesOfAgentRoutes() throws IOException {
         put(
                 "/v1/agent/service/register",
-                "{\"Name\": \"web\", \"Check\": {\"TTL\": \"1h\", \"Notes\": \"%s\"}}"
-                        .formatted("n".repeat(200_000)));
-        List<String> paths =
-                List.of(
-                        "/v1/agent/checks",
-                        "/v1/agent/checks?filter=ServiceID%3D%3Dweb",
-                        "/v1/agent/health/service/id/web",
-                        "/v1/agent/health/service/name/web");
+                "{\"Name\": \"web\", \"Check\": {\"TTL\": \"1h\", \"Notes\": \"%s\"}}".formatted("n".repeat(200_000)));
+        List<String> paths = List.of(
+                "/v1/agent/checks",
+                "/v1/agent/checks?filter=ServiceID%3D%3Dweb",
+                "/v1/agent/health/service/id/web",
+                "/v1/agent/health/service/name/web");
         for (String path : paths) {
             assertThat(api.send("GET", path).text()).as(path).contains("n".repeat(200_000));
         }
@@ -201,9 +187,7 @@ class MemoryBudgetsTest {
             put("/v1/agent/check/register", "{\"Name\": \"c%d\", \"TTL\": \"1h\"}".formatted(n));
         }
         String output = "x".repeat(1_000_000);
-        put(
-                "/v1/agent/check/update/c0",
-                "{\"Status\": \"passing\", \"Output\": \"%s\"}".formatted(output));
+        put("/v1/agent/check/update/c0", "{\"Status\": \"passing\", \"Output\": \"%s\"}".formatted(output));
         assertThat(api.local.checks().get("c0").output()).isEqualTo(output);
     }
 

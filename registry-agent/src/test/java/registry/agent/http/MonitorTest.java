@@ -13,7 +13,8 @@ import org.junit.jupiter.api.Test;
 class MonitorTest {
     private static final String MONITOR = "/v1/agent/monitor";
 
-    @AutoClose private TestApi api;
+    @AutoClose
+    private TestApi api;
 
     @BeforeEach
     void start() throws IOException {

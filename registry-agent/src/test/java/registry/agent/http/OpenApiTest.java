@@ -15,8 +15,7 @@ import registry.api.ApiException;
 /** Tests that the OpenAPI specification lists exactly the routes that are served. */
 class OpenApiTest {
     private static final Pattern PATH = Pattern.compile("^  (/[^:]*):$");
-    private static final Pattern METHOD =
-            Pattern.compile("^    (get|put|post|delete|patch|head):$");
+    private static final Pattern METHOD = Pattern.compile("^    (get|put|post|delete|patch|head):$");
 
     @Test
     void specificationMatchesRouteTable() throws IOException {
@@ -37,10 +36,9 @@ class OpenApiTest {
             }
         }
         try (var api = TestApi.start()) {
-            var served =
-                    api.http.routes().all().stream()
-                            .map(route -> route.method() + " " + route.path())
-                            .collect(Collectors.toCollection(TreeSet::new));
+            var served = api.http.routes().all().stream()
+                    .map(route -> route.method() + " " + route.path())
+                    .collect(Collectors.toCollection(TreeSet::new));
             assertThat(documented).isEqualTo(served);
         }
     }

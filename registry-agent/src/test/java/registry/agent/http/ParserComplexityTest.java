@@ -35,11 +35,9 @@ import registry.rpc.ApiResponse;
 /** Tests that the parsers for HTTP input and configuration files run in about linear time. */
 @Tag("verify")
 class ParserComplexityTest {
-    private static final List<String> QUERIES =
-            List.of("a&", "a=1&", "&", "=", "+", "%41", "a%3D&", "%", "é");
+    private static final List<String> QUERIES = List.of("a&", "a=1&", "&", "=", "+", "%41", "a%3D&", "%", "é");
 
-    private static final List<String> PATHS =
-            List.of("/", "/a", "/..", "/.", "/a/..", "%2F", "%", "é", "/é", ";");
+    private static final List<String> PATHS = List.of("/", "/a", "/..", "/.", "/a/..", "%2F", "%", "é", "/é", ";");
 
     private static final List<String> HEADERS =
             List.of("gzip;q=0,", ",", ";", "gzip ", ":", ".", "1.", "[", "a.", "127.");
@@ -47,47 +45,40 @@ class ParserComplexityTest {
     private static final List<String> URLS =
             List.of("//:", ":", "//u:p@", "/../", "@", "%41", "[", "[:", ":1", "?", "#", "é", "1.");
 
-    private static final List<String> CONFIGURATIONS =
-            List.of(
-                    "a = 1\n",
-                    "a {}\n",
-                    "a { b = [1, 2] }\n",
-                    "# x\n",
-                    "/* x */",
-                    "/*",
-                    "a = \"${b}\"\n",
-                    "a = <<X\nb\nX\n",
-                    "a = <<X\n  ",
-                    "a ",
-                    "\"",
-                    "1",
-                    " ",
-                    "\\");
+    private static final List<String> CONFIGURATIONS = List.of(
+            "a = 1\n",
+            "a {}\n",
+            "a { b = [1, 2] }\n",
+            "# x\n",
+            "/* x */",
+            "/*",
+            "a = \"${b}\"\n",
+            "a = <<X\nb\nX\n",
+            "a = <<X\n  ",
+            "a ",
+            "\"",
+            "1",
+            " ",
+            "\\");
 
     /** Templates for JSON object fields, which are repeated with a sequence number. */
-    private static final List<String> FIELDS =
-            List.of(
-                    "\"a%d\":1",
-                    "\"Tags\":[\"a%d\"]",
-                    "\"Name\":\"a%d\"",
-                    "\"Meta\":{\"a%d\":\"b\"}",
-                    "\"Check\":{\"TTL\":\"%ds\"}");
+    private static final List<String> FIELDS = List.of(
+            "\"a%d\":1",
+            "\"Tags\":[\"a%d\"]", "\"Name\":\"a%d\"", "\"Meta\":{\"a%d\":\"b\"}", "\"Check\":{\"TTL\":\"%ds\"}");
 
-    private static final List<String> ELEMENTS =
-            List.of(
-                    "\"a%d\"",
-                    "{\"Name\":\"a%d\",\"TTL\":\"1s\"}",
-                    "{\"CheckID\":\"a%d\",\"HTTP\":\"http://a/\",\"Interval\":\"1s\"}",
-                    "{\"KV\":{\"Verb\":\"get\",\"Key\":\"a%d\"}}",
-                    "%d",
-                    "null");
+    private static final List<String> ELEMENTS = List.of(
+            "\"a%d\"",
+            "{\"Name\":\"a%d\",\"TTL\":\"1s\"}",
+            "{\"CheckID\":\"a%d\",\"HTTP\":\"http://a/\",\"Interval\":\"1s\"}",
+            "{\"KV\":{\"Verb\":\"get\",\"Key\":\"a%d\"}}",
+            "%d",
+            "null");
 
     private static final List<String> CHECKS =
             List.of("{\"id\":\"a%d\",\"name\":\"a\",\"ttl\":\"1s\",\"check\":{\"ttl\":\"1s\"}}");
 
     private static final String POLICY = "key \"a\" {policy = \"read\"}\n";
-    private static final List<String> FILTERS =
-            List.of("Port==1 or ", "(", "not ", "\"", "a.", "1");
+    private static final List<String> FILTERS = List.of("Port==1 or ", "(", "not ", "\"", "a.", "1");
 
     private static final HttpAccessRules ACCESS_RULES = new HttpAccessRules(TestApi.config("{}"));
 
@@ -97,29 +88,22 @@ class ParserComplexityTest {
     }
 
     /**
-     * A test case for one parser. The {@code text} function builds the parser's input by repeating
-     * a pattern a given number of times.
+     * A test case for one parser. The {@code text} function builds the parser's input by repeating a pattern a given
+     * number of times.
      */
     record Case(String name, int times, IntFunction<String> text, Reader reader) {
         static Stream<Case> of(String name, int times, List<String> units, Reader reader) {
-            return units.stream()
-                    .map(unit -> new Case(name + " " + unit, times, unit::repeat, reader));
+            return units.stream().map(unit -> new Case(name + " " + unit, times, unit::repeat, reader));
         }
 
         static Stream<Case> ofJson(String form, List<String> units, Reader reader) {
             return units.stream()
-                    .map(unit ->
-                            new Case(
-                                    form.formatted(unit),
-                                    1_000,
-                                    times -> form.formatted(numbered(unit, times)),
-                                    reader));
+                    .map(unit -> new Case(
+                            form.formatted(unit), 1_000, times -> form.formatted(numbered(unit, times)), reader));
         }
 
         private static String numbered(String unit, int times) {
-            return IntStream.range(0, times)
-                    .mapToObj(unit::formatted)
-                    .collect(Collectors.joining(","));
+            return IntStream.range(0, times).mapToObj(unit::formatted).collect(Collectors.joining(","));
         }
 
         @Override
@@ -140,15 +124,9 @@ class ParserComplexityTest {
                         Case.of("policy", 2_000, List.of(POLICY), ParserComplexityTest::policy),
                         Case.of("filter", 500, FILTERS, ParserComplexityTest::filter),
                         Case.ofJson("{%s}", FIELDS, ParserComplexityTest::service),
-                        Case.ofJson(
-                                "{\"Name\":\"a\",\"Tags\":[%s]}",
-                                ELEMENTS, ParserComplexityTest::service),
-                        Case.ofJson(
-                                "{\"Name\":\"a\",\"Checks\":[%s]}",
-                                ELEMENTS, ParserComplexityTest::service),
-                        Case.ofJson(
-                                "{\"Node\":\"a\",\"Checks\":[%s]}",
-                                ELEMENTS, ParserComplexityTest::registration),
+                        Case.ofJson("{\"Name\":\"a\",\"Tags\":[%s]}", ELEMENTS, ParserComplexityTest::service),
+                        Case.ofJson("{\"Name\":\"a\",\"Checks\":[%s]}", ELEMENTS, ParserComplexityTest::service),
+                        Case.ofJson("{\"Node\":\"a\",\"Checks\":[%s]}", ELEMENTS, ParserComplexityTest::registration),
                         Case.ofJson("[%s]", ELEMENTS, ParserComplexityTest::transaction),
                         Case.ofJson("{\"checks\":[%s]}", CHECKS, TestApi::config),
                         Case.ofJson("{\"services\":[%s]}", CHECKS, TestApi::config))
@@ -178,9 +156,7 @@ class ParserComplexityTest {
     }
 
     private static void response(String text) throws IOException {
-        var in =
-                new ByteArrayInputStream(
-                        ("HTTP/1.1 200 OK\r\n" + text + "\r\n\r\n").getBytes(UTF_8));
+        var in = new ByteArrayInputStream(("HTTP/1.1 200 OK\r\n" + text + "\r\n\r\n").getBytes(UTF_8));
         Http1Response.read(in).body().readAllBytes();
     }
 
@@ -194,8 +170,7 @@ class ParserComplexityTest {
     }
 
     private static void registration(String text) {
-        RequestBodyDecoder.read(
-                text.getBytes(UTF_8), body -> body.record(CatalogRegistration.class));
+        RequestBodyDecoder.read(text.getBytes(UTF_8), body -> body.record(CatalogRegistration.class));
     }
 
     private static void transaction(String text) {
@@ -214,21 +189,16 @@ class ParserComplexityTest {
     @ParameterizedTest
     @MethodSource("cases")
     void parsesInLinearTime(Case testCase) {
-        CpuTime.assertGrowsWithInput(
-                testCase.times,
-                times -> {
-                    String text = testCase.text.apply(times);
-                    return () -> read(testCase.reader, text);
-                });
+        CpuTime.assertGrowsWithInput(testCase.times, times -> {
+            String text = testCase.text.apply(times);
+            return () -> read(testCase.reader, text);
+        });
     }
 
     private static void read(Reader reader, String text) {
         try {
             reader.read(text);
-        } catch (ApiException
-                | IOException
-                | IllegalArgumentException
-                | HclParser.SyntaxException e) {
+        } catch (ApiException | IOException | IllegalArgumentException | HclParser.SyntaxException e) {
             // Most of the inputs are invalid. Only the parsing time matters.
             assertThat(e).isNotNull();
         } catch (Exception e) {

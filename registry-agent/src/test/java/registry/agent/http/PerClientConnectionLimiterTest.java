@@ -24,15 +24,14 @@ class PerClientConnectionLimiterTest {
         connector.setHost("127.0.0.1");
         connector.addBean(connections);
         server.addConnector(connector);
-        server.setHandler(
-                new Handler.Abstract() {
-                    @Override
-                    public boolean handle(Request request, Response response, Callback callback) {
-                        assertThat(connections.checkLimit(request)).isNull();
-                        callback.succeeded();
-                        return true;
-                    }
-                });
+        server.setHandler(new Handler.Abstract() {
+            @Override
+            public boolean handle(Request request, Response response, Callback callback) {
+                assertThat(connections.checkLimit(request)).isNull();
+                callback.succeeded();
+                return true;
+            }
+        });
         server.start();
         try (Wire other = from("127.0.0.2", connector.getLocalPort());
                 Wire first = from("127.0.0.1", connector.getLocalPort());

@@ -20,9 +20,7 @@ class ReloadTest {
             assertThat(api.send("GET", "/debug/pprof/heap").status()).isEqualTo(401);
             assertThat(api.send("GET", "/ui/").text()).doesNotContain("grafana.example");
 
-            api.http.reload(
-                    TestApi.config(
-                            """
+            api.http.reload(TestApi.config("""
                             ui = true enable_debug = true
                             ui_config { dashboard_url_templates { service = "http://grafana.example" } }
                             """));

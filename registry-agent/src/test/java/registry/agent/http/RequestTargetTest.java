@@ -58,18 +58,15 @@ class RequestTargetTest {
     }
 
     private void assertWritesAreNotApplied(String paths, String target) throws IOException {
-        List<Route> writes =
-                api.http.routes().all().stream()
-                        .filter(route ->
-                                !route.method().equals("GET") && route.path().matches(paths))
-                        .toList();
+        List<Route> writes = api.http.routes().all().stream()
+                .filter(route -> !route.method().equals("GET") && route.path().matches(paths))
+                .toList();
         assertThat(writes).hasSizeGreaterThan(20);
         for (Route route : writes) {
             String path = route.path().replace("*", "x") + (route.path().endsWith("/") ? "x" : "");
-            Wire.Response response =
-                    target.startsWith("?")
-                            ? api.send(route.method(), path + target, BODY)
-                            : api.send(route.method(), path, BODY, target);
+            Wire.Response response = target.startsWith("?")
+                    ? api.send(route.method(), path + target, BODY)
+                    : api.send(route.method(), path, BODY, target);
             assertThat(response.status()).as("%s %s", route.method(), path).isGreaterThan(399);
         }
         assertThat(api.servers.writes).isEmpty();
@@ -77,8 +74,7 @@ class RequestTargetTest {
 
     @ParameterizedTest
     @CsvSource({"'', dc2, dc2", "dc3, dc2, dc3", "dc1, dc2, ''", "'', '', ''"})
-    void datacenterInRegistrationTakesPrecedence(String inBody, String inQuery, String expected)
-            throws IOException {
+    void datacenterInRegistrationTakesPrecedence(String inBody, String inQuery, String expected) throws IOException {
         byte[] body = "{\"Datacenter\": \"%s\"}".formatted(inBody).getBytes(UTF_8);
         api.send("PUT", "/v1/catalog/register?dc=" + inQuery, body);
         assertThat(api.servers.requests)

@@ -47,20 +47,18 @@ import registry.server.config.AclConfig;
 import registry.testsupport.PermissionProbes;
 
 /**
- * Tests the ACL requirements of every route against a real server with a default-deny policy. Each
- * request is sent without a token, and with the policies of {@link PermissionProbes}.
+ * Tests the ACL requirements of every route against a real server with a default-deny policy. Each request is sent
+ * without a token, and with the policies of {@link PermissionProbes}.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class RoutePermissionsTest {
     /**
-     * The test cases, one per line. The columns are the method, the route path, the request target,
-     * a marker, the required permissions and the body. The marker is text that the response must
-     * contain for the request to count as authorized, such as an entry that ACL filtering would
-     * remove. If the marker is a dash, any response other than a permission error counts as
-     * authorized.
+     * The test cases, one per line. The columns are the method, the route path, the request target, a marker, the
+     * required permissions and the body. The marker is text that the response must contain for the request to count as
+     * authorized, such as an entry that ACL filtering would remove. If the marker is a dash, any response other than a
+     * permission error counts as authorized.
      */
-    private static final String CASES =
-            """
+    private static final String CASES = """
             GET|/v1/status/leader|/v1/status/leader|-||
             GET|/v1/status/peers|/v1/status/peers|-||
             GET|/v1/operator/usage|/v1/operator/usage|-|operator::read|
@@ -242,13 +240,7 @@ class RoutePermissionsTest {
 
     private static final String NONE = "cccccccc-1111-2222-3333-444444444444";
 
-    private record Case(
-            String method,
-            String route,
-            String target,
-            String shows,
-            List<String> needs,
-            byte[] body) {
+    private record Case(String method, String route, String target, String shows, List<String> needs, byte[] body) {
         static Case of(String line) {
             String[] parts = line.split("\\|", 6);
             List<String> needs = parts[4].isEmpty() ? List.of() : List.of(parts[4].split(" "));
@@ -262,7 +254,9 @@ class RoutePermissionsTest {
         }
     }
 
-    @TempDir Path dir;
+    @TempDir
+    Path dir;
+
     private final Map<String, String> secrets = new HashMap<>();
     private SingleServer single;
     private Server server;
@@ -273,14 +267,12 @@ class RoutePermissionsTest {
 
     @BeforeEach
     void open() throws IOException {
-        var acl =
-                AclConfig.enabledWith(DefaultPolicy.DENY)
-                        .withInitialManagement("root")
-                        .withTrustedMembers(true);
+        var acl = AclConfig.enabledWith(DefaultPolicy.DENY)
+                .withInitialManagement("root")
+                .withTrustedMembers(true);
         single = new SingleServer(dir, NONE, acl);
         server = single.server;
-        String settings =
-                """
+        String settings = """
                 {"acl": {"enabled": true, "default_policy": "deny"}, "enable_debug": true,
                  "services": [{"name": "api", "check": {"ttl": "1h"}}],
                  "checks": [{"id": "own", "name": "own", "ttl": "1h"}]}
@@ -362,8 +354,7 @@ class RoutePermissionsTest {
         single.close();
     }
 
-    private Wire.Response send(String secret, String method, String target, String body)
-            throws IOException {
+    private Wire.Response send(String secret, String method, String target, String body) throws IOException {
         byte[] bytes = body.isEmpty() ? null : body.getBytes(UTF_8);
         return secret.isEmpty()
                 ? api.send(method, target, bytes)
@@ -375,9 +366,7 @@ class RoutePermissionsTest {
         assertThat(response.status())
                 .as(method + " " + target + " " + response.text())
                 .isEqualTo(200);
-        return response.body().length == 0
-                ? Json.tree("{}".getBytes(UTF_8))
-                : Json.tree(response.body());
+        return response.body().length == 0 ? Json.tree("{}".getBytes(UTF_8)) : Json.tree(response.body());
     }
 
     /** Returns the secret of a token that has exactly the given rules. */
@@ -390,7 +379,8 @@ class RoutePermissionsTest {
         var policy = Json.mapper().createObjectNode().put("Name", name).put("Rules", rules);
         sendAsRoot("PUT", "/v1/acl/policy", policy.toString());
         String tokenBody = "{\"Policies\":[{\"Name\":\"" + name + "\"}]}";
-        String secret = sendAsRoot("PUT", "/v1/acl/token", tokenBody).path("SecretID").asText();
+        String secret =
+                sendAsRoot("PUT", "/v1/acl/token", tokenBody).path("SecretID").asText();
         secrets.put(rules, secret);
         return secret;
     }
@@ -400,43 +390,37 @@ class RoutePermissionsTest {
     }
 
     private void populate() throws IOException {
-        sendAsRoot(
-                "PUT",
-                "/v1/catalog/register",
-                """
+        sendAsRoot("PUT", "/v1/catalog/register", """
                 {"Node": "node1", "Address": "x", "Service": {"Service": "web", "Port": 80},
                  "Checks": [{"CheckID": "web-check", "ServiceID": "web", "Status": "passing"}]}
                 """);
         sendAsRoot("PUT", "/v1/kv/app/a", "1");
         // The node has no agent, so a serfHealth check would turn critical after a minute.
         String withoutChecks = "{\"Node\":\"node1\",\"Checks\":[]}";
-        session = sendAsRoot("PUT", "/v1/session/create", withoutChecks).path("ID").asText();
+        session = sendAsRoot("PUT", "/v1/session/create", withoutChecks)
+                .path("ID")
+                .asText();
         String find = "{\"Name\":\"find\",\"Service\":{\"Service\":\"web\"}}";
         query = "";
         for (JsonNode each : sendAsRoot("GET", "/v1/query", "")) {
             query = each.path("Name").asText().equals("find") ? each.path("ID").asText() : query;
         }
-        query = query.isEmpty() ? sendAsRoot("POST", "/v1/query", find).path("ID").asText() : query;
-        sendAsRoot(
-                "PUT",
-                "/v1/agent/service/register",
-                "{\"Name\":\"api\",\"Check\":{\"TTL\":\"1h\"}}");
+        query = query.isEmpty()
+                ? sendAsRoot("POST", "/v1/query", find).path("ID").asText()
+                : query;
+        sendAsRoot("PUT", "/v1/agent/service/register", "{\"Name\":\"api\",\"Check\":{\"TTL\":\"1h\"}}");
         sendAsRoot("PUT", "/v1/agent/service/register", "{\"ID\":\"second\",\"Name\":\"db\"}");
         // A service's check with the ID "taken" is renamed, and then replaces a check of the node.
         for (String id : List.of("own", "taken", "taken@api", "taken@second")) {
-            sendAsRoot(
-                    "PUT",
-                    "/v1/agent/check/register",
-                    "{\"Name\":\"%s\",\"TTL\":\"1h\"}".formatted(id));
+            sendAsRoot("PUT", "/v1/agent/check/register", "{\"Name\":\"%s\",\"TTL\":\"1h\"}".formatted(id));
         }
     }
 
     private boolean isGranted(Case testCase, String secret) throws IOException {
-        String target =
-                testCase.target()
-                        .replace("{session}", session)
-                        .replace("{query}", query)
-                        .replace("{none}", NONE);
+        String target = testCase.target()
+                .replace("{session}", session)
+                .replace("{query}", query)
+                .replace("{none}", NONE);
         var response = send(secret, testCase.method(), target, new String(testCase.body(), UTF_8));
         for (String id : List.of(session, query)) {
             if (response.status() == 403 && !target.contains(id)) {
@@ -479,8 +463,7 @@ class RoutePermissionsTest {
                 if (!isGranted(each, token(rules))) {
                     failures.add(each + ": denied with " + rules);
                 }
-                if (each.method().equals("DELETE")
-                        || each.target().matches(".*(register|destroy|txn).*")) {
+                if (each.method().equals("DELETE") || each.target().matches(".*(register|destroy|txn).*")) {
                     populate();
                 }
             }
@@ -491,22 +474,14 @@ class RoutePermissionsTest {
     @ParameterizedTest
     @ValueSource(strings = {"DestinationServiceName", "destination_service_name"})
     void proxyRequiresWritePermissionOnItsDestination(String field) throws IOException {
-        String secret =
-                token(
-                        rule("service:proxy:write")
-                                + rule("service:db:read")
-                                + rule("node:n2:write"));
+        String secret = token(rule("service:proxy:write") + rule("service:db:read") + rule("node:n2:write"));
         String fields = "\"Kind\": \"connect-proxy\", \"Proxy\": {\"%s\": \"db\"}".formatted(field);
         String service = "{\"Service\": \"proxy\", %s}".formatted(fields);
-        Map<String, String> requests =
-                Map.of(
-                        "/v1/agent/service/register", "{\"Name\": \"proxy\", %s}".formatted(fields),
-                        "/v1/catalog/register",
-                                "{\"Node\": \"n2\", \"Address\": \"x\", \"Service\": %s}"
-                                        .formatted(service),
-                        "/v1/txn",
-                                "[{\"Service\": {\"Verb\": \"set\", \"Node\": \"n2\", \"Service\": %s}}]"
-                                        .formatted(service));
+        Map<String, String> requests = Map.of(
+                "/v1/agent/service/register", "{\"Name\": \"proxy\", %s}".formatted(fields),
+                "/v1/catalog/register", "{\"Node\": \"n2\", \"Address\": \"x\", \"Service\": %s}".formatted(service),
+                "/v1/txn",
+                        "[{\"Service\": {\"Verb\": \"set\", \"Node\": \"n2\", \"Service\": %s}}]".formatted(service));
 
         for (var request : requests.entrySet()) {
             assertThat(send(secret, "PUT", request.getKey(), request.getValue()).text())
@@ -544,9 +519,11 @@ class RoutePermissionsTest {
         sendAsRoot("PUT", path, body);
 
         assertThat(send(secret, "GET", "/v1/acl/token/self", "").text()).contains(accessor, secret);
-        assertThat(send(secret.toLowerCase(Locale.ROOT), "GET", "/v1/acl/token/self", "").status())
+        assertThat(send(secret.toLowerCase(Locale.ROOT), "GET", "/v1/acl/token/self", "")
+                        .status())
                 .isEqualTo(403);
-        assertThat(send("root", "PUT", "/v1/acl/token", body.toLowerCase(Locale.ROOT)).text())
+        assertThat(send("root", "PUT", "/v1/acl/token", body.toLowerCase(Locale.ROOT))
+                        .text())
                 .contains("AccessorID is already in use");
 
         sendAsRoot("DELETE", "/v1/acl/token/" + accessor, "");
@@ -556,19 +533,12 @@ class RoutePermissionsTest {
     @Test
     void aliasCheckShowsOnlyOutputThatItsTokenMayRead() throws IOException {
         String limited = token(rule("service:web:write"));
-        String reader =
-                token(
-                        rule("service:web:write")
-                                + rule("service:hidden:read")
-                                + rule("node:far:read"));
+        String reader = token(rule("service:web:write") + rule("service:hidden:read") + rule("node:far:read"));
         sendAsRoot("PUT", "/v1/agent/check/pass/own", "");
         // Register the service with the management token. Alias checks on this service must not
         // inherit that token.
         sendAsRoot("PUT", "/v1/agent/service/register", "{\"Name\": \"web\"}");
-        sendAsRoot(
-                "PUT",
-                "/v1/catalog/register",
-                """
+        sendAsRoot("PUT", "/v1/catalog/register", """
                 {"Node": "far", "Address": "x", "Service": {"Service": "hidden"},
                  "Check": {"CheckID": "c", "ServiceID": "hidden", "Status": "warning", "Output": "password"}}
                 """);
@@ -577,25 +547,17 @@ class RoutePermissionsTest {
         for (var caller : Map.of("limited", limited, "reader", reader).entrySet()) {
             for (String node : List.of("n1", "far")) {
                 String body = alias.formatted(caller.getKey() + "-" + node, node);
-                assertThat(
-                                send(caller.getValue(), "PUT", "/v1/agent/check/register", body)
-                                        .status())
+                assertThat(send(caller.getValue(), "PUT", "/v1/agent/check/register", body)
+                                .status())
                         .isEqualTo(200);
             }
         }
-        send(
-                limited,
-                "PUT",
-                "/v1/agent/service/register",
-                """
+        send(limited, "PUT", "/v1/agent/service/register", """
                 {"ID": "web2", "Name": "web", "Check": {"CheckID": "limited-node", "AliasNode": "n1"}}
                 """);
         // Register the target service last, so that the alias checks that refer to it are created
         // before it exists.
-        sendAsRoot(
-                "PUT",
-                "/v1/agent/service/register",
-                "{\"Name\": \"hidden\", \"Check\": {\"TTL\": \"1h\"}}");
+        sendAsRoot("PUT", "/v1/agent/service/register", "{\"Name\": \"hidden\", \"Check\": {\"TTL\": \"1h\"}}");
         sendAsRoot("PUT", "/v1/agent/check/warn/service:hidden?note=password", "");
 
         await().untilAsserted(() -> {
@@ -607,7 +569,9 @@ class RoutePermissionsTest {
             assertThat(checks.at("/limited-far/Output").asText()).contains("could not be found");
         });
         sendAsRoot("PUT", "/v1/agent/check/fail/own?note=password", "");
-        assertThat(sendAsRoot("GET", "/v1/agent/checks", "").at("/limited-node/Output").asText())
+        assertThat(sendAsRoot("GET", "/v1/agent/checks", "")
+                        .at("/limited-node/Output")
+                        .asText())
                 .contains("no permission");
     }
 
@@ -620,21 +584,22 @@ class RoutePermissionsTest {
             client.http.start();
             await().untilAsserted(() ->
                     assertThat(client.send("GET", "/v1/agent/self").status()).isEqualTo(403));
-            awaitWakeUp().untilAsserted(() -> assertThat(client.tokens.isAclEnabled()).isTrue());
+            awaitWakeUp()
+                    .untilAsserted(
+                            () -> assertThat(client.tokens.isAclEnabled()).isTrue());
         }
         var sent = new ConcurrentLinkedQueue<String>();
-        var silent =
-                new PartitionableClient(server) {
-                    @Override
-                    public ApiResponse call(ServerRequest request) throws InterruptedException {
-                        if (request.isWrite()) {
-                            sent.add(request.token());
-                            return ApiResponse.json(Json.write(true));
-                        }
-                        new Semaphore(0).acquire();
-                        throw new AssertionError();
-                    }
-                };
+        var silent = new PartitionableClient(server) {
+            @Override
+            public ApiResponse call(ServerRequest request) throws InterruptedException {
+                if (request.isWrite()) {
+                    sent.add(request.token());
+                    return ApiResponse.json(Json.write(true));
+                }
+                new Semaphore(0).acquire();
+                throw new AssertionError();
+            }
+        };
         try (var client = new TestApi(config, silent)) {
             client.http.start();
             byte[] early = "{\"Name\":\"early\"}".getBytes(UTF_8);
@@ -646,11 +611,9 @@ class RoutePermissionsTest {
     @Test
     void cachesPermissionsDuringOutageAndRevokesImmediately() throws IOException {
         String self = "/v1/agent/self";
-        String created =
-                "{\"Name\":\"observer\",\"Rules\":\"agent_prefix \\\"\\\" { policy = \\\"read\\\" }\"}";
+        String created = "{\"Name\":\"observer\",\"Rules\":\"agent_prefix \\\"\\\" { policy = \\\"read\\\" }\"}";
         sendAsRoot("PUT", "/v1/acl/policy", created);
-        JsonNode token =
-                sendAsRoot("PUT", "/v1/acl/token", "{\"Policies\":[{\"Name\":\"observer\"}]}");
+        JsonNode token = sendAsRoot("PUT", "/v1/acl/token", "{\"Policies\":[{\"Name\":\"observer\"}]}");
         String secret = token.path("SecretID").asText();
         assertThat(send(secret, "GET", self, "").status()).isEqualTo(200);
 
@@ -666,7 +629,8 @@ class RoutePermissionsTest {
         awaitWakeUp().until(() -> servers.resolutionCount.get() > before);
         // Change the token's policy. The agent sees this change only if its blocking query for the
         // token has resumed.
-        String policy = sendAsRoot("GET", "/v1/acl/policy/name/observer", "").path("ID").asText();
+        String policy =
+                sendAsRoot("GET", "/v1/acl/policy/name/observer", "").path("ID").asText();
         sendAsRoot("PUT", "/v1/acl/policy/" + policy, "{\"Name\":\"observer\",\"Rules\":\"\"}");
         awaitWakeUp()
                 .untilAsserted(
@@ -689,18 +653,18 @@ class RoutePermissionsTest {
                     .untilAsserted(() ->
                             assertThat(send(secret, "GET", self, "").status()).isEqualTo(403));
             api.taps.forEach(tap -> tap.accept("hidden"));
-            assertThat(log.chunk()).as("the stream ends without the hidden line").isEmpty();
+            assertThat(log.chunk())
+                    .as("the stream ends without the hidden line")
+                    .isEmpty();
         }
     }
 
-    /**
-     * A client that keeps sending unknown tokens must not lock out other clients that share its
-     * address.
-     */
+    /** A client that keeps sending unknown tokens must not lock out other clients that share its address. */
     @Test
     void unknownTokensDoNotLockOutValidOnes() throws IOException {
         for (int i = 0; i < 200; i++) {
-            assertThat(send("unknown" + i, "GET", "/v1/agent/self", "").status()).isEqualTo(403);
+            assertThat(send("unknown" + i, "GET", "/v1/agent/self", "").status())
+                    .isEqualTo(403);
         }
         String created = token("agent_prefix \"\" { policy = \"read\" }");
         assertThat(send(created, "GET", "/v1/agent/self", "").status()).isEqualTo(200);
@@ -711,9 +675,7 @@ class RoutePermissionsTest {
         populate();
         String filtered = "X-Consul-Results-Filtered-By-ACLs";
         String some = token("node_prefix \"\" { policy = \"read\" }");
-        String all =
-                token(
-                        "node_prefix \"\" { policy = \"read\" } service_prefix \"\" { policy = \"read\" }");
+        String all = token("node_prefix \"\" { policy = \"read\" } service_prefix \"\" { policy = \"read\" }");
         // The second response comes from the cache.
         for (int i = 0; i < 2; i++) {
             for (String path : List.of("/v1/health/service/web", "/v1/catalog/node/node1")) {
@@ -726,33 +688,30 @@ class RoutePermissionsTest {
     }
 
     /**
-     * The {@code X-Consul-Results-Filtered-By-ACLs} header must not reveal whether a hidden key or
-     * service exists. Otherwise any token could discover hidden names by guessing them letter by
-     * letter.
+     * The {@code X-Consul-Results-Filtered-By-ACLs} header must not reveal whether a hidden key or service exists.
+     * Otherwise any token could discover hidden names by guessing them letter by letter.
      */
     @Test
     void filteredHeaderDoesNotRevealHiddenNames() throws IOException {
         populate();
         String filtered = "X-Consul-Results-Filtered-By-ACLs";
-        List<String> tokens =
-                List.of(
-                        token("key \"other\" { policy = \"read\" }"),
-                        token("key_prefix \"app/b\" { policy = \"read\" }"),
-                        token("node_prefix \"\" { policy = \"read\" }"),
-                        token("service \"x\" { policy = \"read\" }"));
+        List<String> tokens = List.of(
+                token("key \"other\" { policy = \"read\" }"),
+                token("key_prefix \"app/b\" { policy = \"read\" }"),
+                token("node_prefix \"\" { policy = \"read\" }"),
+                token("service \"x\" { policy = \"read\" }"));
         for (String token : tokens) {
-            for (String path :
-                    List.of(
-                            "/v1/kv/app/%s?recurse",
-                            "/v1/kv/app/%s?keys",
-                            "/v1/health/service/%s",
-                            "/v1/health/checks/%s",
-                            "/v1/catalog/service/%s",
-                            "/v1/catalog/node/%s",
-                            "/v1/catalog/node-services/%s",
-                            "/v1/health/node/%s",
-                            "/v1/internal/ui/node/%s",
-                            "/v1/session/node/%s")) {
+            for (String path : List.of(
+                    "/v1/kv/app/%s?recurse",
+                    "/v1/kv/app/%s?keys",
+                    "/v1/health/service/%s",
+                    "/v1/health/checks/%s",
+                    "/v1/catalog/service/%s",
+                    "/v1/catalog/node/%s",
+                    "/v1/catalog/node-services/%s",
+                    "/v1/health/node/%s",
+                    "/v1/internal/ui/node/%s",
+                    "/v1/session/node/%s")) {
                 boolean node = path.contains("node");
                 String existing = path.contains("/kv/") ? "a" : node ? "node1" : "web";
                 if (node && token.equals(tokens.get(2))) {
@@ -761,24 +720,25 @@ class RoutePermissionsTest {
                 }
                 assertThat(send(token, "GET", path.formatted(existing), "").header(filtered))
                         .as(path)
-                        .isEqualTo(send(token, "GET", path.formatted("none"), "").header(filtered));
+                        .isEqualTo(
+                                send(token, "GET", path.formatted("none"), "").header(filtered));
             }
         }
         assertThat(send(tokens.get(1), "GET", "/v1/kv/app/?keys", "").header(filtered))
                 .as("part of the prefix is visible")
                 .isEqualTo("true");
-        assertThat(send(tokens.get(0), "GET", "/v1/kv/app/?keys", "").header(filtered)).isNull();
-        assertThat(send(tokens.get(1), "GET", "/v1/kv/app/b?keys", "").header(filtered)).isNull();
+        assertThat(send(tokens.get(0), "GET", "/v1/kv/app/?keys", "").header(filtered))
+                .isNull();
+        assertThat(send(tokens.get(1), "GET", "/v1/kv/app/b?keys", "").header(filtered))
+                .isNull();
     }
 
     @Test
     void appliesDownPolicyWhenServersAreUnreachable() throws IOException {
         for (String policy : List.of("allow", "deny")) {
-            String settings =
-                    """
+            String settings = """
                     {"acl": {"enabled": true, "default_policy": "deny", "down_policy": "%s"}}
-                    """
-                            .formatted(policy);
+                    """.formatted(policy);
             int withoutServers = policy.equals("allow") ? 200 : 500;
             try (var agent = new TestApi(TestApi.config(settings), servers)) {
                 agent.http.start();
@@ -786,11 +746,11 @@ class RoutePermissionsTest {
                 assertThat(self(agent, "unknown")).isEqualTo(403);
                 servers.cut(true);
                 awaitWakeUp()
-                        .untilAsserted(
-                                () -> assertThat(self(agent, "root")).isEqualTo(withoutServers));
+                        .untilAsserted(() -> assertThat(self(agent, "root")).isEqualTo(withoutServers));
                 assertThat(self(agent, "unknown")).as(policy).isEqualTo(withoutServers);
                 servers.cut(false);
-                awaitWakeUp().untilAsserted(() -> assertThat(self(agent, "root")).isEqualTo(200));
+                awaitWakeUp()
+                        .untilAsserted(() -> assertThat(self(agent, "root")).isEqualTo(200));
                 awaitWakeUp()
                         .untilAsserted(() -> assertThat(self(agent, "unknown")).isEqualTo(403));
             }
@@ -807,7 +767,8 @@ class RoutePermissionsTest {
         assertThat(send("", "GET", "/v1/agent/self", "").status()).isEqualTo(200);
         servers.aclDisabled = false;
         awaitWakeUp()
-                .untilAsserted(() ->
-                        assertThat(send("", "GET", "/v1/agent/self", "").status()).isEqualTo(403));
+                .untilAsserted(
+                        () -> assertThat(send("", "GET", "/v1/agent/self", "").status())
+                                .isEqualTo(403));
     }
 }

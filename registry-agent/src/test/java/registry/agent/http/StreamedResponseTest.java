@@ -21,22 +21,23 @@ import registry.common.limit.ClientQuota;
 @ParameterizedClass(name = "server: {0}")
 @ValueSource(booleans = {true, false})
 class StreamedResponseTest {
-    @Parameter boolean isServer;
+    @Parameter
+    boolean isServer;
 
     private static final byte[] ROW = "[0123456789]".repeat(10_000).getBytes(US_ASCII);
     private static final int ROWS = 50;
 
-    @AutoClose private TestApi api;
+    @AutoClose
+    private TestApi api;
 
     @BeforeEach
     void start() throws IOException {
         api = TestApi.start("{}", isServer);
-        api.servers.content =
-                out -> {
-                    for (int n = 0; n < ROWS; n++) {
-                        out.write(ROW);
-                    }
-                };
+        api.servers.content = out -> {
+            for (int n = 0; n < ROWS; n++) {
+                out.write(ROW);
+            }
+        };
     }
 
     @Test
@@ -66,8 +67,8 @@ class StreamedResponseTest {
     }
 
     /**
-     * The next request on a connection can arrive before the server has finished its work on the
-     * previous, streamed response.
+     * The next request on a connection can arrive before the server has finished its work on the previous, streamed
+     * response.
      */
     @Test
     @Tag("verify")
@@ -87,14 +88,13 @@ class StreamedResponseTest {
     /** Without streaming, a few clients that read a large KV tree could exhaust the heap. */
     @Test
     void streamsTransactionResponse() throws IOException {
-        api.servers.content =
-                out -> {
-                    out.write("{\"Results\":[".getBytes(US_ASCII));
-                    for (int n = 0; n < ROWS; n++) {
-                        out.write(ROW);
-                    }
-                    out.write("],\"Errors\":null}".getBytes(US_ASCII));
-                };
+        api.servers.content = out -> {
+            out.write("{\"Results\":[".getBytes(US_ASCII));
+            for (int n = 0; n < ROWS; n++) {
+                out.write(ROW);
+            }
+            out.write("],\"Errors\":null}".getBytes(US_ASCII));
+        };
         byte[] read = "[{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"a\"}}]".getBytes(US_ASCII);
         Wire.Response response = api.send("PUT", "/v1/txn", read);
         assertThat(response.status()).isEqualTo(200);
@@ -104,17 +104,13 @@ class StreamedResponseTest {
                 .contains("],\"Errors\":null}");
     }
 
-    /**
-     * A failed stream must end without the final chunk, so that the client can detect the
-     * truncation.
-     */
+    /** A failed stream must end without the final chunk, so that the client can detect the truncation. */
     @Test
     void abortsConnectionWhenStreamFails() throws IOException {
-        api.servers.content =
-                out -> {
-                    out.write(ROW);
-                    throw new IOException("the server has gone");
-                };
+        api.servers.content = out -> {
+            out.write(ROW);
+            throw new IOException("the server has gone");
+        };
         byte[] read = "[{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"a\"}}]".getBytes(US_ASCII);
         try (Wire jettyRoute = api.wire();
                 Wire javalinRoute = api.wire()) {
@@ -127,10 +123,9 @@ class StreamedResponseTest {
 
     @Test
     void sendsErrorWhenStreamFailsBeforeFirstByte() throws IOException {
-        api.servers.content =
-                out -> {
-                    throw ClientQuota.exhausted();
-                };
+        api.servers.content = out -> {
+            throw ClientQuota.exhausted();
+        };
         Wire.Response response = api.send("GET", "/v1/kv/?recurse");
         assertThat(response.status()).isEqualTo(500);
         assertThat(response.header("Retry-After")).isEqualTo("1");
@@ -139,16 +134,15 @@ class StreamedResponseTest {
     @Test
     void stopsStreamWhenClientDisconnects() throws Exception {
         var ended = new CountDownLatch(1);
-        api.servers.content =
-                out -> {
-                    try {
-                        while (true) {
-                            out.write(ROW);
-                        }
-                    } finally {
-                        ended.countDown();
-                    }
-                };
+        api.servers.content = out -> {
+            try {
+                while (true) {
+                    out.write(ROW);
+                }
+            } finally {
+                ended.countDown();
+            }
+        };
         try (Wire wire = api.wire()) {
             wire.get("/v1/kv/?recurse");
             assertThat(wire.readHeaders().status()).isEqualTo(200);

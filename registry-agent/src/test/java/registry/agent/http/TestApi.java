@@ -31,8 +31,8 @@ import registry.rpc.ServerClient;
 import registry.server.storage.NodeStore;
 
 /**
- * An agent's HTTP API on a free loopback port. It sends its server requests to {@code FakeServers},
- * unless the test supplies its own server client.
+ * An agent's HTTP API on a free loopback port. It sends its server requests to {@code FakeServers}, unless the test
+ * supplies its own server client.
  */
 final class TestApi implements AutoCloseable {
     final FakeServers servers = new FakeServers();
@@ -50,8 +50,8 @@ final class TestApi implements AutoCloseable {
     /**
      * Creates the API without starting it.
      *
-     * @param serverClient the client through which the API calls the servers, or null to use the
-     *     fake in {@link #servers}
+     * @param serverClient the client through which the API calls the servers, or null to use the fake in
+     *     {@link #servers}
      */
     TestApi(AgentConfig config, ServerClient serverClient) throws IOException {
         ServerClient servers = serverClient == null ? this.servers : serverClient;
@@ -60,30 +60,28 @@ final class TestApi implements AutoCloseable {
         store = NodeStore.open(dataDir);
         tokens = new AgentTokens(dataDir, config.acl().tokens());
         acls = new AclCache(servers, tokens, config, Clock.SYSTEM);
-        local =
-                new LocalState(
-                        config,
-                        config.catalogNode("11111111-2222-3333-4444-555555555501"),
-                        new LocalStore(store),
-                        new AgentTokenClient(
-                                servers, () -> tokens.secret(AgentTokenType.AGENT).orElse("")),
-                        source -> "",
-                        acls::allows,
-                        _ -> {},
-                        _ -> {},
-                        Clock.SYSTEM,
-                        Clock.SYSTEM,
-                        new Random(1));
+        local = new LocalState(
+                config,
+                config.catalogNode("11111111-2222-3333-4444-555555555501"),
+                new LocalStore(store),
+                new AgentTokenClient(
+                        servers, () -> tokens.secret(AgentTokenType.AGENT).orElse("")),
+                source -> "",
+                acls::allows,
+                _ -> {},
+                _ -> {},
+                Clock.SYSTEM,
+                Clock.SYSTEM,
+                new Random(1));
         local.load(config.definitions());
-        http =
-                new HttpApi(
-                        config,
-                        servers,
-                        acls,
-                        local,
-                        members,
-                        new Control(),
-                        new Metrics(config.telemetry(), List.of(new ProcessMetrics())));
+        http = new HttpApi(
+                config,
+                servers,
+                acls,
+                local,
+                members,
+                new Control(),
+                new Metrics(config.telemetry(), List.of(new ProcessMetrics())));
     }
 
     static TestApi start() throws IOException {
@@ -126,8 +124,7 @@ final class TestApi implements AutoCloseable {
         return send(method, target, null, headers);
     }
 
-    Wire.Response send(String method, String target, byte[] body, String... headers)
-            throws IOException {
+    Wire.Response send(String method, String target, byte[] body, String... headers) throws IOException {
         try (Wire wire = wire()) {
             wire.request(method, target, body, headers);
             return wire.response(method);

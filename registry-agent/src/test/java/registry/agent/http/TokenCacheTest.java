@@ -21,9 +21,8 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
 
 /**
- * Tests that the size of the token cache is bounded. When the default ACL policy is {@code warn},
- * the servers accept unknown secrets. A client can then fill the cache by sending arbitrary
- * secrets.
+ * Tests that the size of the token cache is bounded. When the default ACL policy is {@code warn}, the servers accept
+ * unknown secrets. A client can then fill the cache by sending arbitrary secrets.
  */
 @Tag("verify")
 @Isolated("measures the heap")
@@ -42,10 +41,8 @@ class TokenCacheTest {
                 watched.remove(request.token());
             }
         }
-        String accessor =
-                request.token().equals("valid") ? "accessor" : Authorizer.UNKNOWN_ACCESSOR;
-        return ApiResponse.json(
-                        Json.write(new ResolvedToken(accessor, policies, DefaultPolicy.WARN, "")))
+        String accessor = request.token().equals("valid") ? "accessor" : Authorizer.UNKNOWN_ACCESSOR;
+        return ApiResponse.json(Json.write(new ResolvedToken(accessor, policies, DefaultPolicy.WARN, "")))
                 .withIndex(1);
     }
 
@@ -57,10 +54,9 @@ class TokenCacheTest {
 
     @Test
     void tokensWithEqualPoliciesShareTheirMemory() throws Exception {
-        String policy =
-                IntStream.range(0, 1_000)
-                        .mapToObj("key_prefix \"config/app-%d/\" { policy = \"read\" }"::formatted)
-                        .collect(Collectors.joining("\n"));
+        String policy = IntStream.range(0, 1_000)
+                .mapToObj("key_prefix \"config/app-%d/\" { policy = \"read\" }"::formatted)
+                .collect(Collectors.joining("\n"));
         policies = List.of(policy + " #" + "x".repeat(200_000));
         int tokens = 100;
         try (var api = new TestApi(TestApi.config("{\"acl\": {\"enabled\": true}}"), this::grant)) {
@@ -68,7 +64,8 @@ class TokenCacheTest {
             api.send("GET", "/v1/agent/checks?token=first");
             long before = liveHeapBytes();
             for (int i = 0; i < tokens; i++) {
-                assertThat(api.send("GET", "/v1/agent/checks?token=" + i).status()).isEqualTo(200);
+                assertThat(api.send("GET", "/v1/agent/checks?token=" + i).status())
+                        .isEqualTo(200);
             }
             await().until(() -> watched.size() > tokens);
 
@@ -90,7 +87,8 @@ class TokenCacheTest {
             api.send("GET", "/v1/agent/self?token=" + "x".repeat(10_000));
             await().until(() -> watched.contains("x".repeat(1024)));
             for (int i = 0; i < 2100; i++) {
-                assertThat(api.send("GET", "/v1/agent/checks?token=" + i).status()).isEqualTo(200);
+                assertThat(api.send("GET", "/v1/agent/checks?token=" + i).status())
+                        .isEqualTo(200);
             }
 
             await().untilAsserted(

@@ -28,14 +28,10 @@ class UiPageTest {
                 byte[] bytes = content.group(1).getBytes(StandardCharsets.UTF_8);
                 byte[] digest = MessageDigest.getInstance("SHA-256").digest(bytes);
                 assertThat(policy)
-                        .contains(
-                                "%s-src 'sha256-%s'"
-                                        .formatted(
-                                                name, Base64.getEncoder().encodeToString(digest)));
+                        .contains("%s-src 'sha256-%s'"
+                                .formatted(name, Base64.getEncoder().encodeToString(digest)));
             }
-            assertThat(text)
-                    .doesNotContainPattern("(?m)^(import|export)\\b")
-                    .doesNotContain("<!--");
+            assertThat(text).doesNotContainPattern("(?m)^(import|export)\\b").doesNotContain("<!--");
         }
     }
 
@@ -43,7 +39,8 @@ class UiPageTest {
     void supportsConditionalRequestsAndRedirectsConsulUrls() throws IOException {
         try (var api = TestApi.start(UI_ENABLED)) {
             String etag = api.send("GET", "/ui/").header("ETag");
-            assertThat(api.send("GET", "/ui/", "If-None-Match: " + etag).status()).isEqualTo(304);
+            assertThat(api.send("GET", "/ui/", "If-None-Match: " + etag).status())
+                    .isEqualTo(304);
             assertThat(api.send("GET", "/ui/dc1/services/web").header("Location"))
                     .isEqualTo("./../../#/services/web");
             assertThat(api.send("GET", "/").header("Location")).isEqualTo("ui/");

@@ -31,7 +31,9 @@ class UnixSocketTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final String BLOCKING_QUERY = "/v1/catalog/nodes?wait=300s&index=7";
 
-    @TempDir Path dir;
+    @TempDir
+    Path dir;
+
     private Path socket;
     private TestApi api;
 
@@ -52,15 +54,12 @@ class UnixSocketTest {
     }
 
     private void start(Path path, String owner) throws IOException {
-        api =
-                TestApi.start(
-                        "{\"addresses\": {\"http\": \"unix://%s\"}, \"unix_sockets\": {%s}}"
-                                .formatted(path, owner));
+        api = TestApi.start(
+                "{\"addresses\": {\"http\": \"unix://%s\"}, \"unix_sockets\": {%s}}".formatted(path, owner));
     }
 
     private RegistryClient client() {
-        return RegistryClient.shortLived(
-                RegistryClient.socket(socket), Map.of(), ClientTls.DEFAULT);
+        return RegistryClient.shortLived(RegistryClient.socket(socket), Map.of(), ClientTls.DEFAULT);
     }
 
     @Test
@@ -78,7 +77,8 @@ class UnixSocketTest {
         Path file = Files.write(dir.resolve("value"), value);
         assertThat(client().upload("/v1/kv/b", file).text()).isEqualTo("true");
         var routes = new ByteArrayOutputStream();
-        assertThat(client().download("/v1/agent/metrics?format=prometheus", routes).status())
+        assertThat(client().download("/v1/agent/metrics?format=prometheus", routes)
+                        .status())
                 .isIn(200, 415);
         try (var persistent = new RegistryClient(RegistryClient.socket(socket), null)) {
             for (int n = 0; n < 3; n++) {
@@ -93,10 +93,8 @@ class UnixSocketTest {
         var channels = new ArrayList<SocketChannel>();
         for (int n = 0; n < 10; n++) {
             var channel = SocketChannel.open(UnixDomainSocketAddress.of(socket));
-            channel.write(
-                    ByteBuffer.wrap(
-                            ("GET " + BLOCKING_QUERY + " HTTP/1.1\r\nHost: localhost\r\n\r\n")
-                                    .getBytes(UTF_8)));
+            channel.write(ByteBuffer.wrap(
+                    ("GET " + BLOCKING_QUERY + " HTTP/1.1\r\nHost: localhost\r\n\r\n").getBytes(UTF_8)));
             channels.add(channel);
         }
         await().until(() -> api.servers.blocked.size() == 10);
@@ -105,15 +103,13 @@ class UnixSocketTest {
         }
         await().until(() -> api.servers.blocked.isEmpty());
         var responses = new ArrayList<RegistryClient.Response>();
-        Thread requester =
-                Thread.ofVirtual()
-                        .start(() -> {
-                            try {
-                                responses.add(client().get(BLOCKING_QUERY, TIMEOUT));
-                            } catch (IOException | InterruptedException e) {
-                                // The assertion below fails if there is no response.
-                            }
-                        });
+        Thread requester = Thread.ofVirtual().start(() -> {
+            try {
+                responses.add(client().get(BLOCKING_QUERY, TIMEOUT));
+            } catch (IOException | InterruptedException e) {
+                // The assertion below fails if there is no response.
+            }
+        });
         await().until(() -> api.servers.blocked.size() == 1);
         api.servers.change();
         requester.join();
@@ -132,9 +128,8 @@ class UnixSocketTest {
 
     /** A closed listener stays open while a process that another test is spawning has a copy. */
     private void awaitRefusal() {
-        await().untilAsserted(() ->
-                assertThatThrownBy(() -> client().get("/v1/agent/self", TIMEOUT))
-                        .hasMessage("dial unix " + socket + ": connect: connection refused"));
+        await().untilAsserted(() -> assertThatThrownBy(() -> client().get("/v1/agent/self", TIMEOUT))
+                .hasMessage("dial unix " + socket + ": connect: connection refused"));
     }
 
     @Test
@@ -152,8 +147,7 @@ class UnixSocketTest {
         api = null;
         assertThat(socket).doesNotExist();
         Files.writeString(socket, "mine");
-        assertThatThrownBy(() -> start(socket))
-                .hasMessageContaining(socket + ": the path exists and is not a socket");
+        assertThatThrownBy(() -> start(socket)).hasMessageContaining(socket + ": the path exists and is not a socket");
         assertThat(socket).hasContent("mine");
     }
 

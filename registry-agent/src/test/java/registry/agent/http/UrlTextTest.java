@@ -45,9 +45,7 @@ class UrlTextTest {
             String clean = UrlCodec.clean(path.toString());
             assertThat(UrlCodec.isClean(clean)).as(clean).isTrue();
             assertThat(UrlCodec.clean(clean)).isEqualTo(clean);
-            assertThat(UrlCodec.isClean(path.toString()))
-                    .as(path.toString())
-                    .isEqualTo(clean.contentEquals(path));
+            assertThat(UrlCodec.isClean(path.toString())).as(path.toString()).isEqualTo(clean.contentEquals(path));
         }
     }
 

@@ -121,8 +121,8 @@ final class Wire implements AutoCloseable {
     }
 
     /**
-     * Reads the next chunk. An empty chunk marks the end of the body. Does not wait for the chunk's
-     * trailing CRLF, because the server sends it together with the following chunk.
+     * Reads the next chunk. An empty chunk marks the end of the body. Does not wait for the chunk's trailing CRLF,
+     * because the server sends it together with the following chunk.
      */
     byte[] chunk() throws IOException {
         String size = line();

@@ -33,7 +33,8 @@ class AliasChecksTest {
     private final FakeServers servers = new FakeServers();
     private final VirtualClock clock = new VirtualClock();
 
-    @AutoClose private LocalFixture local;
+    @AutoClose
+    private LocalFixture local;
 
     @BeforeEach
     void open(@TempDir Path dir) throws Exception {
@@ -47,8 +48,7 @@ class AliasChecksTest {
         register("db", Checks.ttl("beat", HOUR));
         register("web");
         local.state.addCheck(ALLOW_ALL, Checks.alias("one", "", "web"));
-        local.state.addCheck(
-                ALLOW_ALL, Checks.onService(Checks.alias("other", "", "db"), otherOwner));
+        local.state.addCheck(ALLOW_ALL, Checks.onService(Checks.alias("other", "", "db"), otherOwner));
 
         for (CheckStatus status : List.of(PASSING, CRITICAL, WARNING, PASSING)) {
             local.state.updateTtl(ALLOW_ALL, "beat", status, "");
@@ -63,9 +63,7 @@ class AliasChecksTest {
     void remoteAliasIgnoresThresholds() {
         setRemote("passing", "");
         register(
-                "web",
-                remoteAlias(json ->
-                        json.put("SuccessBeforePassing", 100).put("FailuresBeforeCritical", 100)));
+                "web", remoteAlias(json -> json.put("SuccessBeforePassing", 100).put("FailuresBeforeCritical", 100)));
         await(() -> assertThat(alias().status()).isEqualTo("passing"));
 
         setRemote("critical", "");
@@ -107,8 +105,7 @@ class AliasChecksTest {
 
     private static CheckDefinition remoteAlias(Consumer<ObjectNode> fields) {
         return Checks.check(
-                "alias",
-                json -> fields.accept(json.put("AliasNode", "n2").put("AliasService", "db")));
+                "alias", json -> fields.accept(json.put("AliasNode", "n2").put("AliasService", "db")));
     }
 
     private HealthCheck alias() {
@@ -116,16 +113,13 @@ class AliasChecksTest {
     }
 
     private void setRemote(String status, String output) {
-        servers.registerExternally(
-                "n2",
-                NodeService.of("db", "db", List.of(), null, 80),
-                HealthCheck.of(check -> {
-                    check.node = "n2";
-                    check.checkId = "beat";
-                    check.name = "beat";
-                    check.serviceId = "db";
-                    check.status = status;
-                    check.output = output;
-                }));
+        servers.registerExternally("n2", NodeService.of("db", "db", List.of(), null, 80), HealthCheck.of(check -> {
+            check.node = "n2";
+            check.checkId = "beat";
+            check.name = "beat";
+            check.serviceId = "db";
+            check.status = status;
+            check.output = output;
+        }));
     }
 }

@@ -37,9 +37,8 @@ import registry.common.task.VirtualClock;
 import registry.server.catalog.CatalogOp;
 
 /**
- * Runs anti-entropy in virtual time with random local changes, failures and reordered messages.
- * Every local change has a version, which is stored as a service's port, a check's output or the
- * node's metadata.
+ * Runs anti-entropy in virtual time with random local changes, failures and reordered messages. Every local change has
+ * a version, which is stored as a service's port, a check's output or the node's metadata.
  */
 @Isolated
 class CatalogSyncSimulationTest {
@@ -123,14 +122,14 @@ class CatalogSyncSimulationTest {
         private final Map<String, Integer> existsSince = new HashMap<>();
 
         /**
-         * The checks whose last write to the catalog replaced a check of another service, with the
-         * ID of their current service.
+         * The checks whose last write to the catalog replaced a check of another service, with the ID of their current
+         * service.
          */
         private final Map<String, String> replacements = new HashMap<>();
 
         /**
-         * The service in the last write of each check. It is kept after the check is removed,
-         * because the agent may not know that the removal succeeded.
+         * The service in the last write of each check. It is kept after the check is removed, because the agent may not
+         * know that the removal succeeded.
          */
         private final Map<String, String> owners = new HashMap<>();
 
@@ -157,9 +156,7 @@ class CatalogSyncSimulationTest {
             this.hasOtherWriters = hasOtherWriters;
             this.catalog = new SimulatedCatalog(clock, random);
             var client = new CatalogClient(catalog, tables::node, catalog);
-            this.sync =
-                    new CatalogSync(
-                            tables, client, all -> rejections = all, _ -> {}, clock, random);
+            this.sync = new CatalogSync(tables, client, all -> rejections = all, _ -> {}, clock, random);
         }
 
         void run() {
@@ -177,8 +174,7 @@ class CatalogSyncSimulationTest {
                 if (hasOtherWriters) {
                     changeCatalog(3);
                 }
-                clock.advance(
-                        Duration.ofMillis(random.nextInt(random.nextInt(3) == 0 ? 2_000 : 10)));
+                clock.advance(Duration.ofMillis(random.nextInt(random.nextInt(3) == 0 ? 2_000 : 10)));
                 if (!hasOtherWriters) {
                     checkThatNoOldTagsWereAdopted();
                 }
@@ -227,12 +223,9 @@ class CatalogSyncSimulationTest {
 
         void runWithoutAgentToken() {
             catalog.hasAgentToken = false;
-            catalog.apply(
-                    new CatalogOp.Register(
-                            CatalogRegistration.on(node(0), null, List.of(), false)));
+            catalog.apply(new CatalogOp.Register(CatalogRegistration.on(node(0), null, List.of(), false)));
             ServiceDefinition plain = LocalFixture.service("a", "web");
-            tables.putService(
-                    CLIENT, plain.with("web", List.of(), plain.weights()), List.of(), false);
+            tables.putService(CLIENT, plain.with("web", List.of(), plain.weights()), List.of(), false);
             sync.start(_ -> {}, _ -> {});
             clock.advance(Duration.ofSeconds(15));
             catalog.writes = 0;
@@ -281,10 +274,8 @@ class CatalogSyncSimulationTest {
         private void registerService(String id) {
             String name = pick(List.of("web", "web", "db"));
             ServiceDefinition plain =
-                    LocalFixture.service(
-                            id, name, version, List.of("v" + version), random.nextBoolean());
-            ServiceDefinition service =
-                    plain.with(random.nextBoolean() ? name : "", List.of(), plain.weights());
+                    LocalFixture.service(id, name, version, List.of("v" + version), random.nextBoolean());
+            ServiceDefinition service = plain.with(random.nextBoolean() ? name : "", List.of(), plain.weights());
             if (!service.token().isEmpty()) {
                 hadToken.add(id);
             }
@@ -292,8 +283,7 @@ class CatalogSyncSimulationTest {
             if (old == null || !old.definition.name().equals(name)) {
                 existsSince.put(id, version);
             }
-            List<CheckDefinition> checks =
-                    random.nextBoolean() ? List.of(check(pick(CHECK_IDS), id)) : List.of();
+            List<CheckDefinition> checks = random.nextBoolean() ? List.of(check(pick(CHECK_IDS), id)) : List.of();
             commit(tables.putService(CLIENT, service, checks, random.nextBoolean()));
         }
 
@@ -324,42 +314,36 @@ class CatalogSyncSimulationTest {
             }
             SyncEntry requested = tables.desiredState(group);
             int requestedVersion = version;
-            requests.add(
-                    sync.syncNow(group)
-                            .thenAccept(succeeded -> {
-                                if (succeeded && !hasOtherWriters) {
-                                    checkArrived(requested, requestedVersion);
-                                }
-                            }));
+            requests.add(sync.syncNow(group).thenAccept(succeeded -> {
+                if (succeeded && !hasOtherWriters) {
+                    checkArrived(requested, requestedVersion);
+                }
+            }));
         }
 
         /** Checks that a successful push has delivered each entry that still exists locally. */
         private void checkArrived(SyncEntry requested, int requestedVersion) {
-            versions(requested.service(), requested.checks())
-                    .forEach((id, entryVersion) -> {
-                        if (existsLocallySince(id, requestedVersion - 1)
-                                || (existsLocallySince(id, entryVersion)
-                                        && version == requestedVersion)) {
-                            assertThat(written.getOrDefault(id, 0))
-                                    .as("version of %s after its push", id)
-                                    .isGreaterThanOrEqualTo(entryVersion);
-                        }
-                    });
+            versions(requested.service(), requested.checks()).forEach((id, entryVersion) -> {
+                if (existsLocallySince(id, requestedVersion - 1)
+                        || (existsLocallySince(id, entryVersion) && version == requestedVersion)) {
+                    assertThat(written.getOrDefault(id, 0))
+                            .as("version of %s after its push", id)
+                            .isGreaterThanOrEqualTo(entryVersion);
+                }
+            });
         }
 
         private void checkOrder(CatalogOp op) {
             if (op instanceof CatalogOp.Register register) {
                 CatalogRegistration registration = register.registration();
-                Map<String, Integer> versions =
-                        versions(registration.service(), registration.checks());
+                Map<String, Integer> versions = versions(registration.service(), registration.checks());
                 if (!registration.skipNodeUpdate()) {
-                    versions.put("node", Integer.parseInt(registration.nodeMeta().get("version")));
+                    versions.put(
+                            "node", Integer.parseInt(registration.nodeMeta().get("version")));
                 }
                 recordReplacements(registration);
                 versions.forEach((id, sent) -> {
-                    assertThat(sent)
-                            .as("version of %s", id)
-                            .isGreaterThanOrEqualTo(written.getOrDefault(id, 0));
+                    assertThat(sent).as("version of %s", id).isGreaterThanOrEqualTo(written.getOrDefault(id, 0));
                     written.put(id, sent);
                 });
             } else if (op instanceof CatalogOp.Deregister(CatalogDeregistration target)) {
@@ -385,7 +369,9 @@ class CatalogSyncSimulationTest {
 
         private void recordReplacements(CatalogRegistration registration) {
             NodeService service = registration.service();
-            replacements.keySet().removeAll(versions(service, registration.checks()).keySet());
+            replacements
+                    .keySet()
+                    .removeAll(versions(service, registration.checks()).keySet());
             if (service != null && lostRenames.remove(service.id())) {
                 renaming = service.id();
             }
@@ -417,8 +403,8 @@ class CatalogSyncSimulationTest {
         }
 
         /**
-         * Forgets the moves that the agent must know by now. The first read after a move may have
-         * started before it, and a push in flight may have been planned before the second.
+         * Forgets the moves that the agent must know by now. The first read after a move may have started before it,
+         * and a push in flight may have been planned before the second.
          */
         private void expireLostMoves() {
             lostMoves.replaceAll((_, syncs) -> syncs + 1);
@@ -430,14 +416,12 @@ class CatalogSyncSimulationTest {
                     && existsSince.get(id) <= sinceVersion;
         }
 
-        private static Map<String, Integer> versions(
-                NodeService service, List<HealthCheck> checks) {
+        private static Map<String, Integer> versions(NodeService service, List<HealthCheck> checks) {
             Map<String, Integer> versions = new HashMap<>();
             if (service != null) {
                 versions.put(service.id(), service.port());
             }
-            checks.forEach(
-                    check -> versions.put(check.checkId(), Integer.parseInt(check.output())));
+            checks.forEach(check -> versions.put(check.checkId(), Integer.parseInt(check.output())));
             return versions;
         }
 
@@ -453,11 +437,10 @@ class CatalogSyncSimulationTest {
                 return;
             }
             String id = pick(SERVICE_IDS);
-            HealthCheck check =
-                    HealthCheck.of(c -> {
-                        c.checkId = pick(CHECK_IDS);
-                        c.serviceId = random.nextBoolean() ? id : "";
-                    });
+            HealthCheck check = HealthCheck.of(c -> {
+                c.checkId = pick(CHECK_IDS);
+                c.serviceId = random.nextBoolean() ? id : "";
+            });
             var service = NodeService.of(id, pick(List.of("web", "other")), List.of("t"), null, 0);
             catalog.apply(
                     switch (random.nextInt(6)) {
@@ -465,35 +448,27 @@ class CatalogSyncSimulationTest {
                         case 1 -> deregistration(id, "");
                         case 2 -> deregistration("", check.checkId());
                         default ->
-                                new CatalogOp.Register(
-                                        CatalogRegistration.on(
-                                                node(-1),
-                                                service,
-                                                List.of(check),
-                                                random.nextBoolean()));
+                            new CatalogOp.Register(
+                                    CatalogRegistration.on(node(-1), service, List.of(check), random.nextBoolean()));
                     });
         }
 
         private static CatalogOp deregistration(String serviceId, String checkId) {
-            return new CatalogOp.Deregister(
-                    new CatalogDeregistration("dc1", "n1", serviceId, checkId));
+            return new CatalogOp.Deregister(new CatalogDeregistration("dc1", "n1", serviceId, checkId));
         }
 
         private SortedSet<String> describeLocalState() {
-            List<NodeService> services =
-                    tables.services().values().stream().map(ServiceMapper::nodeService).toList();
+            List<NodeService> services = tables.services().values().stream()
+                    .map(ServiceMapper::nodeService)
+                    .toList();
             return describe(tables.node(), services, List.copyOf(tables.checks().values()));
         }
 
-        private static SortedSet<String> describe(
-                Node node, List<NodeService> services, List<HealthCheck> checks) {
+        private static SortedSet<String> describe(Node node, List<NodeService> services, List<HealthCheck> checks) {
             var lines = new TreeSet<String>();
             lines.add("node " + (node == null ? null : node.meta()));
-            services.forEach(s ->
-                    lines.add("%s %s %d %s".formatted(s.id(), s.service(), s.port(), s.tags())));
-            checks.forEach(c ->
-                    lines.add(
-                            String.join(" ", c.checkId(), c.serviceId(), c.status(), c.output())));
+            services.forEach(s -> lines.add("%s %s %d %s".formatted(s.id(), s.service(), s.port(), s.tags())));
+            checks.forEach(c -> lines.add(String.join(" ", c.checkId(), c.serviceId(), c.status(), c.output())));
             return lines;
         }
 

@@ -46,8 +46,11 @@ class CatalogSyncTest {
     private final FakeServers servers = new FakeServers();
     private final VirtualClock clock = new VirtualClock();
 
-    @TempDir Path dir;
-    @AutoClose private LocalFixture local;
+    @TempDir
+    Path dir;
+
+    @AutoClose
+    private LocalFixture local;
 
     private LocalState open(Definitions files) throws Exception {
         local = LocalFixture.open(dir, servers, clock, files);
@@ -75,21 +78,16 @@ class CatalogSyncTest {
 
     @Test
     void deregistersUnknownEntriesOfThisNode() throws Exception {
+        servers.registerExternally("n1", instance("stale", List.of()), check("stale check", "stale"));
         servers.registerExternally(
-                "n1", instance("stale", List.of()), check("stale check", "stale"));
-        servers.registerExternally(
-                "n1",
-                instance("consul", List.of()),
-                check(HealthCheck.SERF_HEALTH, ""),
-                check("lonely", ""));
+                "n1", instance("consul", List.of()), check(HealthCheck.SERF_HEALTH, ""), check("lonely", ""));
         servers.registerExternally("n2", instance("others", List.of()));
         open(NO_DEFINITIONS);
 
-        awaitWakeUp()
-                .untilAsserted(() -> {
-                    assertThat(servers.services("n1")).containsOnlyKeys("consul");
-                    assertThat(servers.checks("n1")).containsOnlyKeys(HealthCheck.SERF_HEALTH);
-                });
+        awaitWakeUp().untilAsserted(() -> {
+            assertThat(servers.services("n1")).containsOnlyKeys("consul");
+            assertThat(servers.checks("n1")).containsOnlyKeys(HealthCheck.SERF_HEALTH);
+        });
         assertThat(servers.services("n2")).containsOnlyKeys("others");
     }
 
@@ -125,12 +123,10 @@ class CatalogSyncTest {
 
     @Test
     void doesNotRepublishResultsFromBeforeTheNodeFailed() throws Exception {
-        LocalState state =
-                open(
-                        files(
-                                Checks.ttl("dead", MAX_HEARTBEAT_TTL),
-                                Checks.ttl("alive", MAX_HEARTBEAT_TTL),
-                                Checks.ttl("exempt", MAX_HEARTBEAT_TTL, "passing")));
+        LocalState state = open(files(
+                Checks.ttl("dead", MAX_HEARTBEAT_TTL),
+                Checks.ttl("alive", MAX_HEARTBEAT_TTL),
+                Checks.ttl("exempt", MAX_HEARTBEAT_TTL, "passing")));
         List<String> ids = List.of("dead", "alive", "exempt");
         ids.forEach(id -> state.updateTtl(ALLOW_ALL, id, PASSING, ""));
         ids.forEach(this::awaitPassing);
@@ -182,13 +178,10 @@ class CatalogSyncTest {
 
     /** Changes the checks as the leader does when a failed node returns. */
     private void expireInCatalog(Instant failure, List<String> checkIds) {
-        HealthCheck[] outdated =
-                checkIds.stream()
-                        .map(servers.checks("n1")::get)
-                        .map(check ->
-                                ServiceMapper.withResult(
-                                        check, CRITICAL, failure, HealthCheck.OUTDATED_OUTPUT))
-                        .toArray(HealthCheck[]::new);
+        HealthCheck[] outdated = checkIds.stream()
+                .map(servers.checks("n1")::get)
+                .map(check -> ServiceMapper.withResult(check, CRITICAL, failure, HealthCheck.OUTDATED_OUTPUT))
+                .toArray(HealthCheck[]::new);
         servers.registerExternally("n1", null, outdated);
     }
 
@@ -204,20 +197,14 @@ class CatalogSyncTest {
 
     @Test
     void adoptsCatalogTagsWhenTagOverrideIsEnabled() throws Exception {
-        Definitions files =
-                files(service("web", "web", 80, List.of("a"), true, Checks.ttl("t", TTL)));
+        Definitions files = files(service("web", "web", 80, List.of("a"), true, Checks.ttl("t", TTL)));
         LocalState state = open(files);
         awaitWakeUp().until(() -> servers.checks("n1").containsKey("t"));
         String hash = state.service("web").orElseThrow().contentHash();
 
-        servers.registerExternally(
-                "n1",
-                Json.read(
-                        """
+        servers.registerExternally("n1", Json.read("""
                         {"ID":"web","Service":"web","Tags":["other"],"Port":80,"EnableTagOverride":true}
-                        """
-                                .getBytes(UTF_8),
-                        NodeService.class));
+                        """.getBytes(UTF_8), NodeService.class));
         awaitWakeUp().until(() -> state.services().get("web").tags().equals(List.of("other")));
         assertThat(state.checks().get("t").serviceTags()).containsExactly("other");
         assertThat(state.service("web").orElseThrow().contentHash()).isNotEqualTo(hash);
@@ -250,8 +237,7 @@ class CatalogSyncTest {
     void keepsCheckInCatalogWhenItMovesToAnotherService() throws Exception {
         List<ServiceDefinition> services = List.of(service("a", "a"), service("b", "b"));
         var moving = Checks.ttl("t", TTL, "passing");
-        LocalState state =
-                open(new Definitions(services, List.of(Checks.onService(moving, "a")), List.of()));
+        LocalState state = open(new Definitions(services, List.of(Checks.onService(moving, "a")), List.of()));
         awaitWakeUp().until(() -> servers.checks("n1").containsKey("t"));
 
         state.reload(new Definitions(services, List.of(Checks.onService(moving, "b")), List.of()));
@@ -281,8 +267,7 @@ class CatalogSyncTest {
     @Test
     void rejectedServiceDoesNotBlockOthers() throws Exception {
         servers.rejectService("bad");
-        LocalState state =
-                open(files(service("bad", "bad"), service("good", "good", Checks.ttl("t", TTL))));
+        LocalState state = open(files(service("bad", "bad"), service("good", "good", Checks.ttl("t", TTL))));
         awaitWakeUp().until(() -> servers.checks("n1").containsKey("t"));
 
         state.updateTtl(ALLOW_ALL, "t", PASSING, "");
@@ -299,8 +284,7 @@ class CatalogSyncTest {
         LocalFixture.await(() -> assertThat(state.nameProblem()).isEmpty());
         state.addCheck(ALLOW_ALL, Checks.ttl("load", TTL, "passing"));
         state.addService(ALLOW_ALL, service("web", "web", Checks.ttl("t", TTL, "passing")), false);
-        servers.rejectService(
-                "web", new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found"));
+        servers.rejectService("web", new ApiException(ApiException.Kind.FORBIDDEN, "ACL not found"));
         state.updateTtl(ALLOW_ALL, "load", status, "");
         state.updateTtl(ALLOW_ALL, "t", status, "");
 
@@ -318,8 +302,7 @@ class CatalogSyncTest {
         servers.failInternally("bad");
         // The 180 failing services far exceed the number of concurrent pushes. If an internal
         // error stopped the sync, some good services would be skipped in almost any push order.
-        Stream<String> ids =
-                IntStream.range(0, 200).mapToObj(i -> (i % 10 == 0 ? "good" : "bad") + i);
+        Stream<String> ids = IntStream.range(0, 200).mapToObj(i -> (i % 10 == 0 ? "good" : "bad") + i);
         open(files(ids.map(id -> service(id, id)).toArray(ServiceDefinition[]::new)));
 
         awaitWakeUp().until(() -> servers.services("n1").size() == 20);
@@ -335,11 +318,8 @@ class CatalogSyncTest {
 
     @Test
     void splitsManyNodeChecksAcrossRequests() throws Exception {
-        open(
-                files(
-                        IntStream.range(0, 300)
-                                .mapToObj(i -> Checks.ttl("c" + i, TTL))
-                                .toArray(CheckDefinition[]::new)));
+        open(files(
+                IntStream.range(0, 300).mapToObj(i -> Checks.ttl("c" + i, TTL)).toArray(CheckDefinition[]::new)));
 
         awaitWakeUp().until(() -> servers.checks("n1").size() == 300);
         assertThat(servers.registrations()).allMatch(request -> request.checks().size() <= 256);
@@ -352,8 +332,7 @@ class CatalogSyncTest {
         state.addService(ALLOW_ALL, service("bad", "Bad one"), false);
         // Wait for the listener, because the anti-entropy thread may push the service first and
         // call the listener only after addService() has returned.
-        awaitWakeUp()
-                .until(() -> Map.of("bad", "Invalid service address").equals(local.rejections));
+        awaitWakeUp().until(() -> Map.of("bad", "Invalid service address").equals(local.rejections));
         servers.rejectService("");
         state.addService(ALLOW_ALL, service("bad", "Bad one"), false);
         awaitWakeUp().until(() -> local.rejections.isEmpty());
@@ -365,13 +344,11 @@ class CatalogSyncTest {
         "'', ACL not found, set acl.tokens.agent",
         "secret, Permission denied, registry acl denials"
     })
-    void rejectionAdvisesWhatToDoAboutTheToken(String token, String error, String advice)
-            throws Exception {
+    void rejectionAdvisesWhatToDoAboutTheToken(String token, String error, String advice) throws Exception {
         servers.rejectService("web", new ApiException(ApiException.Kind.FORBIDDEN, error));
         LocalState state = open(NO_DEFINITIONS);
 
-        state.addService(
-                ALLOW_ALL, service("web", "web").with(token, List.of(), Weights.DEFAULT), false);
+        state.addService(ALLOW_ALL, service("web", "web").with(token, List.of(), Weights.DEFAULT), false);
 
         LocalFixture.await(() -> assertThat(local.rejections.get("web")).contains(advice));
         assertThat(local.rejections.get("web")).startsWithIgnoringCase(error);
@@ -452,8 +429,7 @@ class CatalogSyncTest {
         servers.denyNodeUpdates();
         LocalState state = open(files(Checks.ttl("node", TTL)));
 
-        state.addService(
-                ALLOW_ALL, service("web", "web").with("secret", List.of(), Weights.DEFAULT), false);
+        state.addService(ALLOW_ALL, service("web", "web").with("secret", List.of(), Weights.DEFAULT), false);
 
         LocalFixture.await(() -> assertThat(servers.services("n1")).containsKey("web"));
     }
@@ -487,17 +463,16 @@ class CatalogSyncTest {
         awaitWakeUp().until(() -> servers.node("n1") != null);
         var node = LocalFixture.node();
         var meta = new TreeMap<>(Map.of("rack", "r1"));
-        state.updateNode(
-                new Node(
-                        node.id(),
-                        node.node(),
-                        node.address(),
-                        node.datacenter(),
-                        node.taggedAddresses(),
-                        meta,
-                        node.locality(),
-                        0,
-                        0));
+        state.updateNode(new Node(
+                node.id(),
+                node.node(),
+                node.address(),
+                node.datacenter(),
+                node.taggedAddresses(),
+                meta,
+                node.locality(),
+                0,
+                0));
 
         awaitWakeUp().until(() -> servers.node("n1").meta().containsKey("rack"));
     }
@@ -516,9 +491,7 @@ class CatalogSyncTest {
             servers.registerExternally("n2", instance("noise" + i, List.of()));
         }
 
-        await().during(Duration.ofMillis(1200))
-                .atMost(20, SECONDS)
-                .until(() -> servers.callCount() == before + 50);
+        await().during(Duration.ofMillis(1200)).atMost(20, SECONDS).until(() -> servers.callCount() == before + 50);
     }
 
     @Test

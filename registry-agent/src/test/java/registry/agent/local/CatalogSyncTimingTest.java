@@ -32,18 +32,17 @@ class CatalogSyncTimingTest {
     private static final String DENIED_SERVICE = "denied";
     private static final Duration START = Duration.ofHours(1);
     private static final RandomGenerator NO_LATENCY = () -> 0;
-    private static final RandomGenerator HALF_JITTER =
-            new RandomGenerator() {
-                @Override
-                public long nextLong() {
-                    throw new UnsupportedOperationException();
-                }
+    private static final RandomGenerator HALF_JITTER = new RandomGenerator() {
+        @Override
+        public long nextLong() {
+            throw new UnsupportedOperationException();
+        }
 
-                @Override
-                public long nextLong(long bound) {
-                    return bound / 2;
-                }
-            };
+        @Override
+        public long nextLong(long bound) {
+            return bound / 2;
+        }
+    };
 
     private final VirtualClock clock = new VirtualClock();
     private final SimulatedCatalog catalog = new SimulatedCatalog(clock, NO_LATENCY);
@@ -58,21 +57,16 @@ class CatalogSyncTimingTest {
     /** The future that delays the response to the next request, or null. */
     private CompletableFuture<Void> nextResponse;
 
-    @AutoClose private CatalogSync sync;
+    @AutoClose
+    private CatalogSync sync;
 
     @BeforeEach
     void open() {
         clock.advance(START);
         putNode(tables.node());
         var client = new CatalogClient(this::call, tables::node, this::send);
-        sync =
-                new CatalogSync(
-                        tables,
-                        client,
-                        all -> rejectionReports.add(all.size() + " at " + now()),
-                        _ -> {},
-                        clock,
-                        HALF_JITTER);
+        sync = new CatalogSync(
+                tables, client, all -> rejectionReports.add(all.size() + " at " + now()), _ -> {}, clock, HALF_JITTER);
     }
 
     @Test
@@ -83,7 +77,10 @@ class CatalogSyncTimingTest {
         runUntil(600_000);
 
         assertThat(readTimes).containsExactly(1_000, 271_000, 541_000);
-        assertThat(requests).as("open watches").filteredOn(each -> !each.isDone()).hasSize(2);
+        assertThat(requests)
+                .as("open watches")
+                .filteredOn(each -> !each.isDone())
+                .hasSize(2);
     }
 
     @ParameterizedTest
@@ -269,23 +266,22 @@ class CatalogSyncTimingTest {
 
     private List<String> listen() {
         List<String> events = new ArrayList<>();
-        sync.setListener(
-                new SyncListener() {
-                    @Override
-                    public void onNodeSynced() {
-                        events.add("node");
-                    }
+        sync.setListener(new SyncListener() {
+            @Override
+            public void onNodeSynced() {
+                events.add("node");
+            }
 
-                    @Override
-                    public void onNodeRejected() {
-                        events.add("rejected");
-                    }
+            @Override
+            public void onNodeRejected() {
+                events.add("rejected");
+            }
 
-                    @Override
-                    public void onServiceSynced(String serviceId) {
-                        events.add("service " + serviceId);
-                    }
-                });
+            @Override
+            public void onServiceSynced(String serviceId) {
+                events.add("service " + serviceId);
+            }
+        });
         return events;
     }
 

@@ -39,7 +39,8 @@ import registry.server.storage.NodeStore;
 /** Tests the transitions of a {@link LocalCheck} in virtual time, with a real database. */
 class CheckLifecycleTest {
     private static final Duration TTL = Duration.ofHours(1);
-    private static final AgentConfig.Checks CONFIG = LocalFixture.config(ofMinutes(1)).checks();
+    private static final AgentConfig.Checks CONFIG =
+            LocalFixture.config(ofMinutes(1)).checks();
     private static final Duration MIN_DEFERRAL = ofSeconds(30);
     private static final Duration MAX_DEFERRAL = ofSeconds(90);
     private static final Registrant CLIENT = Registrant.startup(LocalState.Source.API);
@@ -95,8 +96,7 @@ class CheckLifecycleTest {
         register(Checks.ttl("app", TTL.multipliedBy(2)));
 
         Instant failed = clock.now().plusSeconds(offsetSeconds);
-        checks.restoreFailures(
-                List.of(ServiceMapper.withResult(view("app"), CRITICAL, failed, "")));
+        checks.restoreFailures(List.of(ServiceMapper.withResult(view("app"), CRITICAL, failed, "")));
 
         assertThat(view("app").status()).isEqualTo(expected);
     }
@@ -210,13 +210,11 @@ class CheckLifecycleTest {
 
     @ParameterizedTest
     @CsvSource({"PASSING, '', true", "CRITICAL, '', false", "PASSING, web, false"})
-    void adoptsTheCatalogsTimeOnlyForTheSameStatusAndOwner(
-            CheckStatus status, String owner, boolean adopts) {
+    void adoptsTheCatalogsTimeOnlyForTheSameStatusAndOwner(CheckStatus status, String owner, boolean adopts) {
         report(PASSING, "");
         Instant since = clock.now().plusSeconds(1);
         HealthCheck listed =
-                ServiceMapper.withResult(view("app"), status, since, "")
-                        .with(c -> c.serviceId = owner);
+                ServiceMapper.withResult(view("app"), status, since, "").with(c -> c.serviceId = owner);
 
         tables.mergeFromCatalog(owner, new SyncEntry(null, List.of(listed)), false);
 
@@ -241,8 +239,10 @@ class CheckLifecycleTest {
 
     private void assertRoom(String id, CheckStatus status, int excessChars) {
         LocalCheck check = tables.checkEntry(id);
-        assertThat(memory.checkOutputFits(check, status, longOutput(excessChars))).isTrue();
-        assertThat(memory.checkOutputFits(check, status, longOutput(excessChars + 1))).isFalse();
+        assertThat(memory.checkOutputFits(check, status, longOutput(excessChars)))
+                .isTrue();
+        assertThat(memory.checkOutputFits(check, status, longOutput(excessChars + 1)))
+                .isFalse();
     }
 
     private static String longOutput(int excessChars) {
@@ -278,29 +278,11 @@ class CheckLifecycleTest {
         tables = new LocalTables(LocalFixture.node(), _ -> "");
         // The agent keeps two copies of each output.
         memory = new LocalMemory(tables, Long.MAX_VALUE, 2L * Character.BYTES * MAX_EXCESS_CHARS);
-        sync =
-                new CatalogSync(
-                        tables,
-                        new CatalogClient(catalog, tables::node, catalog),
-                        _ -> {},
-                        _ -> {},
-                        clock,
-                        random);
-        var scheduler =
-                new CheckScheduler(CheckKind.ALL, random, config.outputMaxSize(), config.tls());
-        checks =
-                new LocalChecks(
-                        "n1",
-                        config,
-                        tables,
-                        store,
-                        memory,
-                        scheduler,
-                        catalog,
-                        sync,
-                        LocalFixture.NO_ACLS,
-                        clock,
-                        random);
+        sync = new CatalogSync(
+                tables, new CatalogClient(catalog, tables::node, catalog), _ -> {}, _ -> {}, clock, random);
+        var scheduler = new CheckScheduler(CheckKind.ALL, random, config.outputMaxSize(), config.tls());
+        checks = new LocalChecks(
+                "n1", config, tables, store, memory, scheduler, catalog, sync, LocalFixture.NO_ACLS, clock, random);
         new DefinitionLoader(config, tables, store, checks, clock).load(files);
     }
 

@@ -31,18 +31,15 @@ class CriticalServiceReaperTest {
     private static final Duration MINUTE = Duration.ofMinutes(1);
     private static final CheckDefinition BEAT = Checks.reaped("beat", TTL, PERIOD);
     private static final ServiceDefinition WEB = service("web", "web", BEAT);
-    private static final CheckDefinition ALIAS =
-            Checks.check(
-                    "alias",
-                    json ->
-                            json.put("AliasService", "web")
-                                    .putPOJO("DeregisterCriticalServiceAfter", PERIOD));
+    private static final CheckDefinition ALIAS = Checks.check(
+            "alias", json -> json.put("AliasService", "web").putPOJO("DeregisterCriticalServiceAfter", PERIOD));
     private static final ServiceDefinition PROXY = service("proxy", "proxy", ALIAS);
 
     private final FakeServers servers = new FakeServers();
     private final VirtualClock clock = new VirtualClock();
 
-    @AutoClose private LocalFixture local;
+    @AutoClose
+    private LocalFixture local;
 
     @BeforeEach
     void open(@TempDir Path dir) throws Exception {
@@ -58,12 +55,7 @@ class CriticalServiceReaperTest {
 
         switch (kind) {
             case "unchanged" -> register(WEB);
-            case "redefined" ->
-                    register(
-                            service(
-                                    "web",
-                                    "web",
-                                    Checks.reaped("beat", TTL.plusSeconds(1), PERIOD)));
+            case "redefined" -> register(service("web", "web", Checks.reaped("beat", TTL.plusSeconds(1), PERIOD)));
             default -> local.state.addCheck(ALLOW_ALL, Checks.onService(BEAT, "web"));
         }
 
@@ -185,10 +177,7 @@ class CriticalServiceReaperTest {
                         "n1",
                         null,
                         ServiceMapper.withResult(
-                                servers.checks("n1").get("beat"),
-                                CRITICAL,
-                                clock.now(),
-                                HealthCheck.OUTDATED_OUTPUT));
+                                servers.checks("n1").get("beat"), CRITICAL, clock.now(), HealthCheck.OUTDATED_OUTPUT));
             }
         }
         await(() -> assertThat(servers.status("n1", "alias")).isEqualTo("critical"));

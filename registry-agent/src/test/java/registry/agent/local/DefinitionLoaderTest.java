@@ -38,7 +38,8 @@ class DefinitionLoaderTest {
     private final FakeServers servers = new FakeServers();
     private final VirtualClock clock = new VirtualClock();
 
-    @AutoClose private LocalFixture local;
+    @AutoClose
+    private LocalFixture local;
 
     @BeforeEach
     void open(@TempDir Path dir) throws Exception {
@@ -128,12 +129,10 @@ class DefinitionLoaderTest {
     @ParameterizedTest
     @ValueSource(strings = {"reload", "restart"})
     void serviceWithAnotherNameAndTokenInheritsNothing(String how) throws Exception {
-        local.state.reload(
-                files(service("id", "old").with("first", List.of(ttl("t")), Weights.DEFAULT)));
+        local.state.reload(files(service("id", "old").with("first", List.of(ttl("t")), Weights.DEFAULT)));
         report("t", PASSING);
         local.state.addCheck(ALLOW_ALL, Checks.onService(ttl("planted"), "id"));
-        Definitions files =
-                files(service("id", "new").with("second", List.of(ttl("t")), Weights.DEFAULT));
+        Definitions files = files(service("id", "new").with("second", List.of(ttl("t")), Weights.DEFAULT));
 
         apply(how, files);
 
@@ -149,11 +148,8 @@ class DefinitionLoaderTest {
         List<List<String>> seen = new ArrayList<>();
         local.state.watchServices(() -> seen.add(statuses()));
 
-        local.state.reload(
-                new Definitions(
-                        List.of(web, service("new", "new")),
-                        List.of(Checks.onService(ttl("t"), "new")),
-                        List.of()));
+        local.state.reload(new Definitions(
+                List.of(web, service("new", "new")), List.of(Checks.onService(ttl("t"), "new")), List.of()));
 
         assertThat(seen).containsExactly(List.of("alias=critical", "t=critical"));
     }
@@ -187,11 +183,10 @@ class DefinitionLoaderTest {
     @Test
     void reloadWithNothingToCorrectWritesNothingAndKeepsTheTtl() {
         // The check is defined both inside and outside its service.
-        var files =
-                new Definitions(
-                        List.of(service("web", "web", ttl("t"))),
-                        List.of(Checks.onService(noted("t", "last"), "web")),
-                        List.of());
+        var files = new Definitions(
+                List.of(service("web", "web", ttl("t"))),
+                List.of(Checks.onService(noted("t", "last"), "web")),
+                List.of());
         local.state.reload(files);
         report("t", PASSING);
         clock.advance(TTL.minusSeconds(1));
@@ -227,9 +222,7 @@ class DefinitionLoaderTest {
     @Test
     void storesNoSecretOfAFile() {
         local.state.reload(
-                files(
-                        service("web", "web")
-                                .with("hunter2", List.of(noted("t", "hunter2")), Weights.DEFAULT)));
+                files(service("web", "web").with("hunter2", List.of(noted("t", "hunter2")), Weights.DEFAULT)));
         local.store.flush();
 
         local.nodeStore.scan(

@@ -25,8 +25,7 @@ import registry.server.members.AgentNodeEndpoint;
 public final class FakeServers implements ServerClient {
     private static final class Row {
         Node node;
-        final SortedMap<String, NodeService> services =
-                new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+        final SortedMap<String, NodeService> services = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
         final SortedMap<String, HealthCheck> checks = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
     }
 
@@ -67,9 +66,7 @@ public final class FakeServers implements ServerClient {
                 || r.checks().stream().anyMatch(this::belongsToRejectedService)) {
             throw rejection;
         }
-        if (failingPrefix != null
-                && r.service() != null
-                && r.service().id().startsWith(failingPrefix)) {
+        if (failingPrefix != null && r.service() != null && r.service().id().startsWith(failingPrefix)) {
             throw new ApiException(ApiException.Kind.INTERNAL, "command failed");
         }
         if (denyNodeUpdates && !r.skipNodeUpdate()) {
@@ -77,17 +74,16 @@ public final class FakeServers implements ServerClient {
         }
         Row row = nodes.computeIfAbsent(r.node(), _ -> new Row());
         if (row.node == null || !r.skipNodeUpdate()) {
-            row.node =
-                    new Node(
-                            r.id(),
-                            r.node(),
-                            r.address(),
-                            r.datacenter(),
-                            r.taggedAddresses(),
-                            r.nodeMeta(),
-                            r.locality(),
-                            1,
-                            1);
+            row.node = new Node(
+                    r.id(),
+                    r.node(),
+                    r.address(),
+                    r.datacenter(),
+                    r.taggedAddresses(),
+                    r.nodeMeta(),
+                    r.locality(),
+                    1,
+                    1);
         }
         if (r.service() != null) {
             row.services.remove(r.service().id());
@@ -96,9 +92,7 @@ public final class FakeServers implements ServerClient {
         for (HealthCheck check : r.checks()) {
             if (!check.serviceId().isEmpty() && !row.services.containsKey(check.serviceId())) {
                 throw ApiException.rejected(
-                        "failed inserting check: Missing service registration on node \""
-                                + r.node()
-                                + "\"");
+                        "failed inserting check: Missing service registration on node \"" + r.node() + "\"");
             }
             row.checks.remove(check.checkId());
             row.checks.put(check.checkId(), check);
@@ -116,9 +110,7 @@ public final class FakeServers implements ServerClient {
         }
         if (!d.serviceId().isEmpty()) {
             row.services.remove(d.serviceId());
-            row.checks
-                    .values()
-                    .removeIf(check -> check.serviceId().equalsIgnoreCase(d.serviceId()));
+            row.checks.values().removeIf(check -> check.serviceId().equalsIgnoreCase(d.serviceId()));
         } else if (!d.checkId().isEmpty()) {
             row.checks.remove(d.checkId());
         } else {
@@ -152,16 +144,13 @@ public final class FakeServers implements ServerClient {
             fullSyncCount++;
         }
         Row row = nodes.get(request.name());
-        Object body =
-                switch (request.route().name()) {
-                    case "Catalog.AgentServices", "GET /v1/catalog/node-services/" ->
-                            row == null
-                                    ? new NodeView(null, null)
-                                    : new NodeView(row.node, List.copyOf(row.services.values()));
-                    case "Catalog.AgentChecks", "GET /v1/health/node/" ->
-                            row == null ? List.of() : List.copyOf(row.checks.values());
-                    default -> throw new IllegalArgumentException(request.route().name());
-                };
+        Object body = switch (request.route().name()) {
+            case "Catalog.AgentServices", "GET /v1/catalog/node-services/" ->
+                row == null ? new NodeView(null, null) : new NodeView(row.node, List.copyOf(row.services.values()));
+            case "Catalog.AgentChecks", "GET /v1/health/node/" ->
+                row == null ? List.of() : List.copyOf(row.checks.values());
+            default -> throw new IllegalArgumentException(request.route().name());
+        };
         return ApiResponse.json(Json.write(body)).withIndex(index);
     }
 
@@ -186,9 +175,7 @@ public final class FakeServers implements ServerClient {
         up = true;
     }
 
-    /**
-     * Simulates a cluster without a leader. The outage ends as soon as one caller has observed it.
-     */
+    /** Simulates a cluster without a leader. The outage ends as soon as one caller has observed it. */
     synchronized void downUntilObserved() {
         up = false;
         upAfterObserved = true;
@@ -263,23 +250,11 @@ public final class FakeServers implements ServerClient {
     public void registerExternally(String node, NodeService service, HealthCheck... checks) {
         write(
                 AgentNodeEndpoint.REGISTER,
-                new CatalogRegistration(
-                        "dc1",
-                        "",
-                        node,
-                        "10.0.0.9",
-                        null,
-                        null,
-                        null,
-                        service,
-                        List.of(checks),
-                        true));
+                new CatalogRegistration("dc1", "", node, "10.0.0.9", null, null, null, service, List.of(checks), true));
     }
 
     void deregisterExternally(String node, String serviceId, String checkId) {
-        write(
-                CatalogEndpoint.DEREGISTER,
-                new CatalogDeregistration("dc1", node, serviceId, checkId));
+        write(CatalogEndpoint.DEREGISTER, new CatalogDeregistration("dc1", node, serviceId, checkId));
     }
 
     @Override

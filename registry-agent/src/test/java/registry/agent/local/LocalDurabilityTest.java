@@ -17,24 +17,18 @@ import registry.server.storage.NodeStore;
 
 /** Verifies that an agent syncs its database before it acknowledges a change. */
 class LocalDurabilityTest {
-    @TempDir Path dir;
+    @TempDir
+    Path dir;
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void syncsRegistrationAndDeregistration(boolean isServer) throws Exception {
         var config = LocalFixture.config(LocalFixture.flags().put("server", isServer));
         try (var local =
-                new LocalFixture(
-                        dir,
-                        new FakeServers(),
-                        new VirtualClock(),
-                        config,
-                        LocalFixture.NO_DEFINITIONS)) {
+                new LocalFixture(dir, new FakeServers(), new VirtualClock(), config, LocalFixture.NO_DEFINITIONS)) {
             assertSyncs(
                     local.nodeStore,
-                    () ->
-                            local.state.addService(
-                                    ALLOW_ALL, LocalFixture.service("web", "web"), false));
+                    () -> local.state.addService(ALLOW_ALL, LocalFixture.service("web", "web"), false));
             assertSyncs(local.nodeStore, () -> local.state.removeService(ALLOW_ALL, "web"));
         }
     }
@@ -45,10 +39,7 @@ class LocalDurabilityTest {
             var store = new LocalStore(database);
             assertSyncs(database, () -> store.nodeId(""));
             assertSyncs(
-                    database,
-                    () ->
-                            store.importDefinitions(
-                                    List.of(LocalFixture.service("web", "web")), List.of()));
+                    database, () -> store.importDefinitions(List.of(LocalFixture.service("web", "web")), List.of()));
             assertSyncs(database, store::markResultsLost);
         }
     }

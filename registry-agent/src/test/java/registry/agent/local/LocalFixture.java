@@ -31,8 +31,7 @@ import registry.rpc.ServerClient;
 import registry.server.storage.NodeStore;
 
 /**
- * A test fixture that opens and closes a {@link LocalState} as an agent does, using a real database
- * and fake servers.
+ * A test fixture that opens and closes a {@link LocalState} as an agent does, using a real database and fake servers.
  */
 final class LocalFixture implements AutoCloseable {
     static final Definitions NO_DEFINITIONS = new Definitions(List.of(), List.of(), List.of());
@@ -46,8 +45,7 @@ final class LocalFixture implements AutoCloseable {
     LocalState state;
     volatile Map<String, String> rejections = Map.of();
 
-    LocalFixture(Path dir, FakeServers servers, Clock clock, AgentConfig config, Definitions files)
-            throws IOException {
+    LocalFixture(Path dir, FakeServers servers, Clock clock, AgentConfig config, Definitions files) throws IOException {
         this.servers = servers;
         this.clock = clock;
         this.config = config;
@@ -80,9 +78,7 @@ final class LocalFixture implements AutoCloseable {
                 },
                 false);
         other.nodeStore.scan(
-                NodeStore.LOCAL,
-                new byte[0],
-                (key, value) -> nodeStore.put(NodeStore.LOCAL, key, value, false));
+                NodeStore.LOCAL, new byte[0], (key, value) -> nodeStore.put(NodeStore.LOCAL, key, value, false));
         load(files);
     }
 
@@ -96,24 +92,22 @@ final class LocalFixture implements AutoCloseable {
     }
 
     private void load(Definitions files) {
-        state =
-                new LocalState(
-                        config,
-                        node(),
-                        store,
-                        servers,
-                        source -> "",
-                        NO_ACLS,
-                        all -> rejections = all,
-                        _ -> {},
-                        clock,
-                        Clock.SYSTEM,
-                        new SplittableRandom(7));
+        state = new LocalState(
+                config,
+                node(),
+                store,
+                servers,
+                source -> "",
+                NO_ACLS,
+                all -> rejections = all,
+                _ -> {},
+                clock,
+                Clock.SYSTEM,
+                new SplittableRandom(7));
         state.load(files);
     }
 
-    static LocalFixture open(Path dir, FakeServers servers, Clock clock, Definitions files)
-            throws IOException {
+    static LocalFixture open(Path dir, FakeServers servers, Clock clock, Definitions files) throws IOException {
         return new LocalFixture(dir, servers, clock, config(Duration.ofMinutes(5)), files);
     }
 
@@ -164,16 +158,7 @@ final class LocalFixture implements AutoCloseable {
         addresses.put("lan_ipv4", "10.0.0.1");
         var meta = new TreeMap<String, String>();
         meta.put("consul-network-segment", "");
-        return new Node(
-                "11111111-2222-3333-4444-555555555501",
-                "n1",
-                "10.0.0.1",
-                "dc1",
-                addresses,
-                meta,
-                null,
-                0,
-                0);
+        return new Node("11111111-2222-3333-4444-555555555501", "n1", "10.0.0.1", "dc1", addresses, meta, null, 0, 0);
     }
 
     static Definitions files(ServiceDefinition... services) {
@@ -189,12 +174,7 @@ final class LocalFixture implements AutoCloseable {
     }
 
     static ServiceDefinition service(
-            String id,
-            String name,
-            int port,
-            List<String> tags,
-            boolean override,
-            CheckDefinition... checks) {
+            String id, String name, int port, List<String> tags, boolean override, CheckDefinition... checks) {
         return new ServiceDefinition(
                 id,
                 name,

@@ -21,8 +21,7 @@ class LocalMemoryTest {
 
         assertThatThrownBy(() -> exhausted.admit(null, List.of(check("a@node", 9_000))))
                 .hasMessageContaining("not enough heap memory");
-        assertThatCode(() -> exhausted.admit(null, List.of(check("a", 9_000))))
-                .doesNotThrowAnyException();
+        assertThatCode(() -> exhausted.admit(null, List.of(check("a", 9_000)))).doesNotThrowAnyException();
     }
 
     private static CheckDefinition check(String id, int notesLength) {

@@ -50,7 +50,9 @@ class LocalStateTest {
     private final FakeServers servers = new FakeServers();
     private final VirtualClock clock = new VirtualClock();
 
-    @TempDir Path dir;
+    @TempDir
+    Path dir;
+
     private LocalFixture local;
     private LocalState state;
 
@@ -77,8 +79,8 @@ class LocalStateTest {
     }
 
     /**
-     * Waits until the first full sync has registered the node. Call this before counting writes and
-     * before registering any service, because a service registration also creates the node.
+     * Waits until the first full sync has registered the node. Call this before counting writes and before registering
+     * any service, because a service registration also creates the node.
      */
     private void awaitNodeRegistration() {
         awaitWakeUp().until(() -> servers.node("n1") != null);
@@ -100,7 +102,8 @@ class LocalStateTest {
         assertThat(servers.services("n1").get("web1").service()).isEqualTo("web");
         assertThat(servers.services("n1").get("web1").meta()).isNull();
         assertThat(servers.status("n1", "service:web1")).isEqualTo("passing");
-        assertThat(servers.registrations().stream().filter(r -> r.service() != null)).hasSize(1);
+        assertThat(servers.registrations().stream().filter(r -> r.service() != null))
+                .hasSize(1);
     }
 
     @Test
@@ -110,9 +113,8 @@ class LocalStateTest {
         state.addCheck(ALLOW_ALL, Checks.tcp("of the API", TTL, metadata));
         clock.advance(Duration.ofSeconds(1));
         awaitWakeUp()
-                .until(() ->
-                        state.checks().values().stream()
-                                .noneMatch(check -> check.output().isEmpty()));
+                .until(() -> state.checks().values().stream()
+                        .noneMatch(check -> check.output().isEmpty()));
         assertThat(state.checks().get("of the API").output()).contains("is a link-local address");
         assertThat(state.checks().get("of a file").output()).doesNotContain("link-local");
     }
@@ -131,8 +133,7 @@ class LocalStateTest {
                 .containsEntry("wan_ipv4", serviceAddress)
                 .containsEntry("wan", new ServiceAddress("198.18.0.1", 80))
                 .hasSize(3);
-        assertThat(state.services().get("v6").taggedAddresses())
-                .containsOnlyKeys("lan_ipv6", "wan_ipv6");
+        assertThat(state.services().get("v6").taggedAddresses()).containsOnlyKeys("lan_ipv6", "wan_ipv6");
         assertThat(state.services().get("name").taggedAddresses()).isEmpty();
     }
 
@@ -144,12 +145,7 @@ class LocalStateTest {
 
         assertThatThrownBy(() -> add(serviceWithAddress("x", "", tagged)))
                 .isInstanceOf(ApiException.class)
-                .hasMessage(
-                        "Service tagged address \""
-                                + tag
-                                + "\" must be a valid "
-                                + family
-                                + " address");
+                .hasMessage("Service tagged address \"" + tag + "\" must be a valid " + family + " address");
         assertThat(state.services()).isEmpty();
     }
 
@@ -220,15 +216,13 @@ class LocalStateTest {
         add(service("web", "web"));
         assertThat(state.checks()).containsOnlyKeys("a", "b", "_service_maintenance:web");
 
-        state.addService(
-                ALLOW_ALL, service("web", "web", Checks.ttl("b", TTL), Checks.ttl("c", TTL)), true);
+        state.addService(ALLOW_ALL, service("web", "web", Checks.ttl("b", TTL), Checks.ttl("c", TTL)), true);
         assertThat(state.checks()).containsOnlyKeys("b", "c", "_service_maintenance:web");
         assertThat(servers.checks("n1")).containsOnlyKeys("b", "c", "_service_maintenance:web");
     }
 
     /**
-     * Tools such as Registrator re-register all services every minute. That must not reset the
-     * state of their checks.
+     * Tools such as Registrator re-register all services every minute. That must not reset the state of their checks.
      */
     @Test
     void reregistrationKeepsStateOfUnchangedChecks() throws Exception {
@@ -335,15 +329,13 @@ class LocalStateTest {
         state.addCheck(ALLOW_ALL, Checks.ttl("node ttl", TTL, "passing"));
         assertThat(servers.status("n1", "node ttl")).isEqualTo("passing");
 
-        assertThatThrownBy(() ->
-                        state.addCheck(ALLOW_ALL, Checks.onService(Checks.ttl("x", TTL), "nope")))
+        assertThatThrownBy(() -> state.addCheck(ALLOW_ALL, Checks.onService(Checks.ttl("x", TTL), "nope")))
                 .isInstanceOf(ApiException.class)
                 .hasMessage("ServiceID \"nope\" does not exist");
 
         add(service("web", "web"));
         state.addCheck(ALLOW_ALL, Checks.onService(Checks.ttl("x", TTL), "web"));
-        assertThat(state.checksOf("web").stream().map(HealthCheck::checkId))
-                .containsExactly("node ttl", "x");
+        assertThat(state.checksOf("web").stream().map(HealthCheck::checkId)).containsExactly("node ttl", "x");
         assertThat(state.removeCheck(ALLOW_ALL, "x")).isTrue();
         assertThat(state.removeCheck(ALLOW_ALL, "x")).isFalse();
         assertThat(servers.checks("n1")).containsOnlyKeys("node ttl");
@@ -379,9 +371,7 @@ class LocalStateTest {
     void truncatesLongOutput() {
         state.addCheck(ALLOW_ALL, Checks.ttl("a", TTL));
         state.updateTtl(ALLOW_ALL, "a", PASSING, "x".repeat(5000));
-        assertThat(state.checks().get("a").output())
-                .hasSize(4130)
-                .endsWith("x ... (captured 4096 of 5000 bytes)");
+        assertThat(state.checks().get("a").output()).hasSize(4130).endsWith("x ... (captured 4096 of 5000 bytes)");
 
         state.addCheck(ALLOW_ALL, Checks.sized("b", TTL, 5));
         state.updateTtl(ALLOW_ALL, "b", PASSING, "ab€cd");
@@ -445,9 +435,7 @@ class LocalStateTest {
         open(NO_DEFINITIONS);
 
         assertThat(state.checks()).containsOnlyKeys("t");
-        assertThat(local.store.load().checks())
-                .extracting(CheckDefinition::id)
-                .containsExactly("t");
+        assertThat(local.store.load().checks()).extracting(CheckDefinition::id).containsExactly("t");
     }
 
     @Test
@@ -461,13 +449,11 @@ class LocalStateTest {
         state.updateTtl(ALLOW_ALL, "alive", PASSING, "");
         assertThat(status("al")).isEqualTo("passing");
         state.updateTtl(ALLOW_ALL, "alive", WARNING, "slow");
-        assertThat(state.checks().get("al").output())
-                .isEqualTo("Aliased check \"alive\" failing: slow");
+        assertThat(state.checks().get("al").output()).isEqualTo("Aliased check \"alive\" failing: slow");
         assertThat(status("al")).isEqualTo("warning");
 
         state.removeService(ALLOW_ALL, "db");
-        assertThat(state.checks().get("al").output())
-                .isEqualTo("Service db could not be found on node ");
+        assertThat(state.checks().get("al").output()).isEqualTo("Service db could not be found on node ");
     }
 
     @Test
@@ -483,11 +469,7 @@ class LocalStateTest {
 
     @Test
     void deregistersServiceThatStaysCritical() {
-        add(
-                service(
-                        "web",
-                        "web",
-                        Checks.reaped("a", Duration.ofSeconds(10), Duration.ofSeconds(5))));
+        add(service("web", "web", Checks.reaped("a", Duration.ofSeconds(10), Duration.ofSeconds(5))));
         clock.advance(Duration.ofSeconds(10));
         awaitWakeUp().until(() -> state.checks().get("a").output().startsWith("TTL expired"));
         clock.advance(Duration.ofSeconds(55));
@@ -523,10 +505,8 @@ class LocalStateTest {
     void checkWithoutTypeKeepsItsStatus() throws Exception {
         local.store.importDefinitions(
                 List.of(),
-                List.of(
-                        Json.of(
-                                CheckDefinition.class,
-                                json -> json.put("ID", "lost").put("Name", "lost"))));
+                List.of(Json.of(
+                        CheckDefinition.class, json -> json.put("ID", "lost").put("Name", "lost"))));
         open(NO_DEFINITIONS);
         assertThat(status("lost")).isEqualTo("critical");
     }
@@ -539,9 +519,7 @@ class LocalStateTest {
         state.setMaintenance(ALLOW_ALL, "web", true, "disk");
         open(files);
         state.reload(files);
-        assertThat(state.checks().values())
-                .extracting(HealthCheck::notes)
-                .containsExactlyInAnyOrder("kernel", "disk");
+        assertThat(state.checks().values()).extracting(HealthCheck::notes).containsExactlyInAnyOrder("kernel", "disk");
     }
 
     @Test
@@ -742,25 +720,21 @@ class LocalStateTest {
         awaitNodeRegistration();
         Path runs = dir.resolve("runs");
         var script = Checks.script("s", Duration.ofHours(1), "echo run >>" + runs);
-        state.reload(
-                files(service("web", "web", script, Checks.ttl("t", TTL)), service("old", "old")));
+        state.reload(files(service("web", "web", script, Checks.ttl("t", TTL)), service("old", "old")));
         clock.advance(Duration.ofSeconds(1));
         awaitWakeUp().until(() -> status("s").equals("passing"));
         state.updateTtl(ALLOW_ALL, "t", PASSING, "fine");
         awaitWakeUp()
-                .until(() ->
-                        servers.status("n1", "t").equals("passing")
-                                && servers.status("n1", "s").equals("passing")
-                                && servers.services("n1").containsKey("old"));
+                .until(() -> servers.status("n1", "t").equals("passing")
+                        && servers.status("n1", "s").equals("passing")
+                        && servers.services("n1").containsKey("old"));
         long before = servers.callCount();
 
-        state.reload(
-                files(service("web", "web", script, Checks.ttl("t", TTL)), service("new", "new")));
+        state.reload(files(service("web", "web", script, Checks.ttl("t", TTL)), service("new", "new")));
         clock.advance(Duration.ofSeconds(10));
         awaitWakeUp()
-                .until(() ->
-                        servers.services("n1").containsKey("new")
-                                && !servers.services("n1").containsKey("old"));
+                .until(() -> servers.services("n1").containsKey("new")
+                        && !servers.services("n1").containsKey("old"));
 
         assertThat(status("t")).isEqualTo("passing");
         assertThat(Files.readAllLines(runs)).hasSize(1);
@@ -774,23 +748,14 @@ class LocalStateTest {
         state.reload(files(service("web", "web", Checks.ttl("t", TTL), Checks.ttl("gone", TTL))));
         state.updateTtl(ALLOW_ALL, "t", PASSING, "fine");
 
-        state.reload(
-                files(
-                        service(
-                                "web",
-                                "web",
-                                81,
-                                List.of("x"),
-                                false,
-                                Checks.ttl("t", Duration.ofSeconds(60)))));
+        state.reload(files(service("web", "web", 81, List.of("x"), false, Checks.ttl("t", Duration.ofSeconds(60)))));
 
         assertThat(status("t")).isEqualTo("passing");
         assertThat(state.checks()).containsOnlyKeys("t");
         assertThat(state.checks().get("t").serviceTags()).containsExactly("x");
         awaitWakeUp()
-                .until(() ->
-                        servers.services("n1").get("web").port() == 81
-                                && servers.checks("n1").size() == 1);
+                .until(() -> servers.services("n1").get("web").port() == 81
+                        && servers.checks("n1").size() == 1);
     }
 
     @Test
@@ -816,10 +781,7 @@ class LocalStateTest {
     void invalidReloadChangesNothing() {
         state.reload(files(service("web", "web")));
         var orphanedCheck =
-                new Definitions(
-                        List.of(),
-                        List.of(Checks.onService(Checks.ttl("x", TTL), "nope")),
-                        List.of());
+                new Definitions(List.of(), List.of(Checks.onService(Checks.ttl("x", TTL), "nope")), List.of());
 
         assertThatThrownBy(() -> state.reload(orphanedCheck))
                 .isInstanceOf(ApiException.class)
@@ -852,16 +814,13 @@ class LocalStateTest {
     void failureBelowTheCriticalThresholdNeverImprovesACheck(String initial, String expected) {
         Path runs = dir.resolve("runs");
         List<String> args = List.of("/bin/sh", "-c", "echo >>" + runs + "; exit 2");
-        state.reload(
-                files(
-                        Checks.check(
-                                "s",
-                                json ->
-                                        json.putPOJO("Args", args)
-                                                .put("Interval", "1h")
-                                                .put("Status", initial)
-                                                .put("FailuresBeforeWarning", 1)
-                                                .put("FailuresBeforeCritical", 3))));
+        state.reload(files(Checks.check(
+                "s",
+                json -> json.putPOJO("Args", args)
+                        .put("Interval", "1h")
+                        .put("Status", initial)
+                        .put("FailuresBeforeWarning", 1)
+                        .put("FailuresBeforeCritical", 3))));
         awaitWakeUp().until(() -> Files.exists(runs) && Files.size(runs) == 1);
 
         // The second run starts after the first result has been recorded.
@@ -874,16 +833,16 @@ class LocalStateTest {
     @Test
     void killsRunningScriptsOnClose() throws Exception {
         Path pid = dir.resolve("pid");
-        state.reload(
-                files(Checks.script("s", Duration.ofHours(1), "echo $$ >" + pid + "; sleep 600")));
+        state.reload(files(Checks.script("s", Duration.ofHours(1), "echo $$ >" + pid + "; sleep 600")));
         clock.advance(Duration.ofSeconds(1));
         awaitWakeUp().until(() -> Files.exists(pid) && Files.size(pid) > 1);
 
         open(NO_DEFINITIONS);
 
         awaitWakeUp()
-                .until(() ->
-                        ProcessHandle.of(Long.parseLong(Files.readString(pid).strip())).isEmpty());
+                .until(() -> ProcessHandle.of(
+                                Long.parseLong(Files.readString(pid).strip()))
+                        .isEmpty());
     }
 
     @Test
@@ -923,8 +882,7 @@ class LocalStateTest {
         try (var nodeStore = NodeStore.open(dir);
                 var early = unloaded(new LocalStore(nodeStore))) {
             Thread registering =
-                    Thread.ofVirtual()
-                            .start(() -> early.addService(ALLOW_ALL, service("new", "new"), false));
+                    Thread.ofVirtual().start(() -> early.addService(ALLOW_ALL, service("new", "new"), false));
             awaitWakeUp().until(() -> registering.getState() == Thread.State.WAITING);
             early.load(NO_DEFINITIONS);
             registering.join();

@@ -23,7 +23,9 @@ import registry.server.storage.NodeStore;
 import registry.server.storage.RowBackups;
 
 class LocalStoreTest {
-    @TempDir Path dir;
+    @TempDir
+    Path dir;
+
     private NodeStore nodeStore;
     private LocalStore store;
 
@@ -103,8 +105,7 @@ class LocalStoreTest {
     @Test
     void rebuildsDatabaseFromRowBackups(@TempDir Path other) throws Exception {
         String id = store.nodeId("");
-        store.importDefinitions(
-                List.of(service("web"), service("gone")), List.of(check("alive", "web", 60)));
+        store.importDefinitions(List.of(service("web"), service("gone")), List.of(check("alive", "web", 60)));
         LocalStore.Changes changes = store.changes();
         changes.deleteService("gone");
         store.sync(changes.submit());

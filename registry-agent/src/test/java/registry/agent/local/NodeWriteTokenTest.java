@@ -36,7 +36,9 @@ import registry.server.health.HealthEndpoint;
 class NodeWriteTokenTest {
     private static final String ROOT = "root";
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
+
     private SingleServer single;
     private LocalStore store;
     private LocalState state;
@@ -69,10 +71,7 @@ class NodeWriteTokenTest {
         List.of("removed", "repaired", "replaced").forEach(id -> register(id, id));
         state.setMaintenance(ALLOW_ALL, "repaired", true, "");
         awaitChecks(
-                "removed passing",
-                "repaired passing",
-                "replaced passing",
-                "_service_maintenance:repaired critical");
+                "removed passing", "repaired passing", "replaced passing", "_service_maintenance:repaired critical");
 
         isReachable = false;
         state.removeService(ALLOW_ALL, "removed");
@@ -92,7 +91,8 @@ class NodeWriteTokenTest {
                 .map(service -> service.path("ID").asText())
                 .containsExactly("repaired", "replaced");
         assertThat(rejections).isEmpty();
-        assertThat(read(CatalogEndpoint.NODE_SERVICES, agentToken).path("Services")).isEmpty();
+        assertThat(read(CatalogEndpoint.NODE_SERVICES, agentToken).path("Services"))
+                .isEmpty();
         assertThat(read(HealthEndpoint.NODE, agentToken).toString()).doesNotContain("web");
     }
 
@@ -105,33 +105,26 @@ class NodeWriteTokenTest {
         state.close();
         startAgent(single.createToken(ROOT, "dns", rules));
 
-        LocalFixture.await(
-                () -> assertThat(rejections.get(LocalTables.NODE)).contains("node:write"));
+        LocalFixture.await(() -> assertThat(rejections.get(LocalTables.NODE)).contains("node:write"));
         assertThat(state.checks().get("ttl").status()).isEqualTo(HealthCheck.PASSING);
     }
 
     private void startAgent(String token) {
-        ServerClient network =
-                request -> {
-                    if (!isReachable) {
-                        throw ApiException.noLeader();
-                    }
-                    return single.server.call(request);
-                };
-        state =
-                LocalFixture.stateOn(
-                        store,
-                        new AgentTokenClient(network, () -> token),
-                        all -> rejections = all,
-                        _ -> {});
+        ServerClient network = request -> {
+            if (!isReachable) {
+                throw ApiException.noLeader();
+            }
+            return single.server.call(request);
+        };
+        state = LocalFixture.stateOn(
+                store, new AgentTokenClient(network, () -> token), all -> rejections = all, _ -> {});
         state.load(LocalFixture.NO_DEFINITIONS);
         state.startSync();
     }
 
     private void register(String id, String checkId) {
         var checks = List.of(Checks.ttl(checkId, Duration.ofHours(1)));
-        state.addService(
-                ALLOW_ALL, service(id, "web").with(serviceToken, checks, Weights.DEFAULT), false);
+        state.addService(ALLOW_ALL, service(id, "web").with(serviceToken, checks, Weights.DEFAULT), false);
         state.updateTtl(ALLOW_ALL, checkId, PASSING, "");
     }
 
@@ -142,12 +135,15 @@ class NodeWriteTokenTest {
     private List<String> checks() throws InterruptedException {
         return read(HealthEndpoint.NODE, ROOT)
                 .valueStream()
-                .map(check -> check.path("CheckID").asText() + " " + check.path("Status").asText())
+                .map(check -> check.path("CheckID").asText() + " "
+                        + check.path("Status").asText())
                 .filter(check -> !check.startsWith(HealthCheck.SERF_HEALTH))
                 .toList();
     }
 
     private JsonNode read(RpcRoute route, String token) throws InterruptedException {
-        return Json.tree(single.server.call(ServerRequest.of(route, "n1").withToken(token)).body());
+        return Json.tree(single.server
+                .call(ServerRequest.of(route, "n1").withToken(token))
+                .body());
     }
 }

@@ -59,7 +59,9 @@ class OtherNodeIdTest {
     private volatile Map<String, String> rejections = Map.of();
     private final AtomicLong reportedIndex = new AtomicLong(-1);
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
+
     private SingleServer single;
     private ServerClient operator;
     private LocalState state;
@@ -71,23 +73,21 @@ class OtherNodeIdTest {
         operator = new AgentTokenClient(single.server, () -> ROOT);
         await().ignoreException(ApiException.class).until(() -> catalog() != null);
         registerOriginal(OTHER_ID);
-        ServerClient network =
-                request -> {
-                    if (!isReachable) {
-                        failedRequests.incrementAndGet();
-                        throw ApiException.noLeader();
-                    }
-                    if (request.isWrite()) {
-                        writes.add(request);
-                    }
-                    return single.server.call(request);
-                };
-        state =
-                LocalFixture.stateOn(
-                        new LocalStore(single.store),
-                        new AgentTokenClient(network, () -> agentToken),
-                        all -> rejections = all,
-                        reportedIndex::set);
+        ServerClient network = request -> {
+            if (!isReachable) {
+                failedRequests.incrementAndGet();
+                throw ApiException.noLeader();
+            }
+            if (request.isWrite()) {
+                writes.add(request);
+            }
+            return single.server.call(request);
+        };
+        state = LocalFixture.stateOn(
+                new LocalStore(single.store),
+                new AgentTokenClient(network, () -> agentToken),
+                all -> rejections = all,
+                reportedIndex::set);
         state.load(files(service("web", "web", 80, List.of("own"), true)));
     }
 
@@ -171,14 +171,15 @@ class OtherNodeIdTest {
     }
 
     private long nodeIndex() throws InterruptedException {
-        return read(CatalogEndpoint.NODE_SERVICES).requiredAt("/Node/ModifyIndex").asLong();
+        return read(CatalogEndpoint.NODE_SERVICES)
+                .requiredAt("/Node/ModifyIndex")
+                .asLong();
     }
 
     private void replacePredecessor(String checkId) throws Exception {
         awaitRejection();
         state.addCheck(ALLOW_ALL, Checks.ttl(checkId, Duration.ofHours(1)));
-        assertThat(read(CatalogEndpoint.NODE_SERVICES).findValuesAsText("ID"))
-                .containsExactly(OTHER_ID, "db", "web");
+        assertThat(read(CatalogEndpoint.NODE_SERVICES).findValuesAsText("ID")).containsExactly(OTHER_ID, "db", "web");
         assertThat(checkIds()).containsExactly(HealthCheck.SERF_HEALTH);
 
         register(OTHER_ID, "Check", SerfHealth.critical("n1"));
@@ -224,8 +225,9 @@ class OtherNodeIdTest {
         state.startSync();
 
         awaitWakeUp()
-                .until(() ->
-                        !read(CatalogEndpoint.NODE_SERVICES).findValuesAsText("ID").contains("db"));
+                .until(() -> !read(CatalogEndpoint.NODE_SERVICES)
+                        .findValuesAsText("ID")
+                        .contains("db"));
     }
 
     private static boolean registersOnlyNode(ServerRequest write) {
@@ -240,16 +242,15 @@ class OtherNodeIdTest {
     }
 
     private void awaitTakeover(String tag) {
-        awaitWakeUp()
-                .untilAsserted(() -> {
-                    JsonNode node = read(CatalogEndpoint.NODE_SERVICES);
-                    assertThat(node.findValuesAsText("ID"))
-                            .containsExactly(LocalFixture.node().id(), "web");
-                    assertThat(node.at("/Services/0/Tags/0").asText()).isEqualTo(tag);
-                    assertThat(state.services().get("web").tags()).containsExactly(tag);
-                    assertThat(state.nameProblem()).isEmpty();
-                    assertThat(rejections).isEmpty();
-                });
+        awaitWakeUp().untilAsserted(() -> {
+            JsonNode node = read(CatalogEndpoint.NODE_SERVICES);
+            assertThat(node.findValuesAsText("ID"))
+                    .containsExactly(LocalFixture.node().id(), "web");
+            assertThat(node.at("/Services/0/Tags/0").asText()).isEqualTo(tag);
+            assertThat(state.services().get("web").tags()).containsExactly(tag);
+            assertThat(state.nameProblem()).isEmpty();
+            assertThat(rejections).isEmpty();
+        });
     }
 
     private void registerOriginal(String nodeId) {
@@ -261,8 +262,7 @@ class OtherNodeIdTest {
 
     private void register(String nodeId, String field, Object value) {
         operator.write(
-                CatalogEndpoint.REGISTER,
-                Map.of("ID", nodeId, "Node", "n1", "Address", "10.0.0.9", field, value));
+                CatalogEndpoint.REGISTER, Map.of("ID", nodeId, "Node", "n1", "Address", "10.0.0.9", field, value));
     }
 
     private SnapshotArchive.Saved save() throws Exception {

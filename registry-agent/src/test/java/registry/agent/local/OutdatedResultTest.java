@@ -25,9 +25,8 @@ import registry.api.HealthCheck;
 import registry.common.task.VirtualClock;
 
 /**
- * Tests which results become outdated, and the first failure after one. That failure changes only
- * the check's output, but the servers need it to invalidate sessions. The clock never reaches
- * {@code check_update_interval}.
+ * Tests which results become outdated, and the first failure after one. That failure changes only the check's output,
+ * but the servers need it to invalidate sessions. The clock never reaches {@code check_update_interval}.
  */
 class OutdatedResultTest {
     private static final Duration TTL = Duration.ofSeconds(30);
@@ -35,7 +34,8 @@ class OutdatedResultTest {
     private final FakeServers servers = new FakeServers();
     private final VirtualClock clock = new VirtualClock();
 
-    @AutoClose private LocalFixture local;
+    @AutoClose
+    private LocalFixture local;
 
     @BeforeEach
     void open(@TempDir Path dir) throws Exception {
@@ -102,12 +102,9 @@ class OutdatedResultTest {
             default -> reboot();
         }
 
-        await(() ->
-                assertThat(servers.checks("n1").values())
-                        .extracting(HealthCheck::checkId, HealthCheck::status, HealthCheck::output)
-                        .contains(
-                                tuple("app", "critical", OUTDATED_OUTPUT),
-                                tuple("job", "passing", "done")));
+        await(() -> assertThat(servers.checks("n1").values())
+                .extracting(HealthCheck::checkId, HealthCheck::status, HealthCheck::output)
+                .contains(tuple("app", "critical", OUTDATED_OUTPUT), tuple("job", "passing", "done")));
         clock.advance(longTtl);
         await(() -> assertThat(servers.status("n1", "job")).isEqualTo("critical"));
     }
@@ -122,8 +119,7 @@ class OutdatedResultTest {
         "120, 139, passing",
         "120, 140, critical"
     })
-    void onlyShortTtlMayBeOverdueAtRestart(int ttlSeconds, int downtimeSeconds, String status)
-            throws Exception {
+    void onlyShortTtlMayBeOverdueAtRestart(int ttlSeconds, int downtimeSeconds, String status) throws Exception {
         local.state.addCheck(ALLOW_ALL, Checks.ttl("app", Duration.ofSeconds(ttlSeconds)));
         local.state.updateTtl(ALLOW_ALL, "app", PASSING, "");
         clock.advance(Duration.ofSeconds(10));
@@ -138,12 +134,9 @@ class OutdatedResultTest {
 
     /** Changes the checks as the leader does when a failed node returns. */
     private void outdateInCatalog() {
-        HealthCheck[] outdated =
-                servers.checks("n1").values().stream()
-                        .map(check ->
-                                ServiceMapper.withResult(
-                                        check, CRITICAL, clock.now(), OUTDATED_OUTPUT))
-                        .toArray(HealthCheck[]::new);
+        HealthCheck[] outdated = servers.checks("n1").values().stream()
+                .map(check -> ServiceMapper.withResult(check, CRITICAL, clock.now(), OUTDATED_OUTPUT))
+                .toArray(HealthCheck[]::new);
         servers.registerExternally("n1", null, outdated);
     }
 

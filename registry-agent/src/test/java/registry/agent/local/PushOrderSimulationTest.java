@@ -38,10 +38,9 @@ import registry.common.task.VirtualClock;
 import registry.server.catalog.CatalogOp;
 
 /**
- * Checks the catalog while anti-entropy is at work. After every write, no instance is listed as
- * healthier than it has been, on the agent or in the catalog, since no request was in flight. Each
- * change touches several services and the node together, as a reload or a restart does. A service
- * is exempt from its rejection until its next accepted push.
+ * Checks the catalog while anti-entropy is at work. After every write, no instance is listed as healthier than it has
+ * been, on the agent or in the catalog, since no request was in flight. Each change touches several services and the
+ * node together, as a reload or a restart does. A service is exempt from its rejection until its next accepted push.
  */
 @Isolated
 class PushOrderSimulationTest {
@@ -124,12 +123,11 @@ class PushOrderSimulationTest {
         Simulation(long seed) {
             random = new SplittableRandom(seed);
             catalog = new SimulatedCatalog(clock, random);
-            catalog.failures =
-                    List.of(
-                            ApiException.Kind.NO_LEADER,
-                            ApiException.Kind.TIMEOUT,
-                            ApiException.Kind.UNREACHABLE,
-                            ApiException.Kind.INTERNAL);
+            catalog.failures = List.of(
+                    ApiException.Kind.NO_LEADER,
+                    ApiException.Kind.TIMEOUT,
+                    ApiException.Kind.UNREACHABLE,
+                    ApiException.Kind.INTERNAL);
             catalog.beforeWrite = this::admit;
             catalog.afterWrite = this::checkListedInstances;
             joinCluster();
@@ -157,8 +155,7 @@ class PushOrderSimulationTest {
 
             hasRejections = false;
             advance(Duration.ofSeconds(90));
-            assertThat(describe(catalog.checks().stream()))
-                    .isEqualTo(describe(tables.checks().values().stream()));
+            assertThat(describe(catalog.checks().stream())).isEqualTo(describe(tables.checks().values().stream()));
             sync.close();
         }
 
@@ -169,9 +166,7 @@ class PushOrderSimulationTest {
             for (int step = 0; step < 30; step++) {
                 CheckDefinition failing = Checks.ttl("check" + step, Duration.ofHours(1));
                 commit(tables.removeCheck(CLIENT.authority(), "check" + (step - 1)));
-                commit(
-                        tables.putCheck(
-                                CLIENT, Checks.onService(failing, pick(List.of(NODE, "a")))));
+                commit(tables.putCheck(CLIENT, Checks.onService(failing, pick(List.of(NODE, "a")))));
                 history.add("agent " + describe(tables.checks().values().stream()));
                 advance(Duration.ofMillis(random.nextInt(pick(List.of(50, 2_000)))));
             }
@@ -183,9 +178,7 @@ class PushOrderSimulationTest {
             for (String failing : List.of("0", "150", "299", "75", "225", "1")) {
                 for (int i = 0; i < 300; i++) {
                     commit(tables.putCheck(CLIENT, Checks.ttl("" + i, Duration.ofHours(1))));
-                    setStatus(
-                            tables.checkEntry("" + i),
-                            failing.equals("" + i) ? "critical" : "passing");
+                    setStatus(tables.checkEntry("" + i), failing.equals("" + i) ? "critical" : "passing");
                 }
                 advance(Duration.ofSeconds(30));
             }
@@ -210,16 +203,12 @@ class PushOrderSimulationTest {
         }
 
         private void joinCluster() {
-            catalog.apply(
-                    new CatalogOp.Register(
-                            CatalogRegistration.on(node(-1), null, List.of(), false)));
+            catalog.apply(new CatalogOp.Register(CatalogRegistration.on(node(-1), null, List.of(), false)));
         }
 
         private void startAgent() {
             var client = new CatalogClient(catalog, tables::node, catalog);
-            sync =
-                    new CatalogSync(
-                            tables, client, all -> exempt = all.keySet(), _ -> {}, clock, random);
+            sync = new CatalogSync(tables, client, all -> exempt = all.keySet(), _ -> {}, clock, random);
             exempt = Set.of();
             sync.start(_ -> {}, _ -> {});
         }
@@ -236,9 +225,7 @@ class PushOrderSimulationTest {
             }
             if (restarts) {
                 if (random.nextBoolean()) {
-                    catalog.apply(
-                            new CatalogOp.Deregister(
-                                    new CatalogDeregistration("dc1", "n1", "", "")));
+                    catalog.apply(new CatalogOp.Deregister(new CatalogDeregistration("dc1", "n1", "", "")));
                     joinCluster();
                 }
                 startAgent();
@@ -253,11 +240,11 @@ class PushOrderSimulationTest {
             switch (random.nextInt(12)) {
                 case 0, 1, 2 -> {
                     String name = pick(List.of("web", "web", "web", "db"));
-                    ServiceDefinition plain =
-                            LocalFixture.service(id, name, random.nextInt(1, 3), List.of(), false);
-                    ServiceDefinition service =
-                            plain.with(pick(List.of(name, "")), List.of(), plain.weights());
-                    var checks = Stream.generate(() -> check(id)).limit(random.nextInt(3)).toList();
+                    ServiceDefinition plain = LocalFixture.service(id, name, random.nextInt(1, 3), List.of(), false);
+                    ServiceDefinition service = plain.with(pick(List.of(name, "")), List.of(), plain.weights());
+                    var checks = Stream.generate(() -> check(id))
+                            .limit(random.nextInt(3))
+                            .toList();
                     commit(tables.putService(CLIENT, service, checks, random.nextBoolean()));
                 }
                 case 3 -> commit(tables.removeService(CLIENT.authority(), id));
@@ -283,11 +270,10 @@ class PushOrderSimulationTest {
             String status = pick(List.of("passing", "warning", "critical", "critical"));
             return Checks.check(
                     owner + ":" + random.nextInt(2),
-                    json ->
-                            json.put("TTL", "1h")
-                                    .put("ServiceID", owner)
-                                    .put("Notes", notes)
-                                    .put("Status", status));
+                    json -> json.put("TTL", "1h")
+                            .put("ServiceID", owner)
+                            .put("Notes", notes)
+                            .put("Status", status));
         }
 
         private void setStatus(LocalCheck check, String status) {
@@ -313,8 +299,7 @@ class PushOrderSimulationTest {
             SERVICE_IDS.forEach(id -> allowed.merge(id, localSeverity(id), Math::min));
             clock.advance(duration);
             if (catalog.isIdle()) {
-                SERVICE_IDS.forEach(
-                        id -> allowed.put(id, Math.min(localSeverity(id), listedSeverity(id))));
+                SERVICE_IDS.forEach(id -> allowed.put(id, Math.min(localSeverity(id), listedSeverity(id))));
             }
         }
 
@@ -324,9 +309,9 @@ class PushOrderSimulationTest {
             }
             CatalogRegistration write = register.registration();
             if ((isNodeDenied && !write.skipNodeUpdate())
-                    || (write.service() != null && rejectedServices.contains(write.service().id()))
-                    || write.checks().stream()
-                            .anyMatch(check -> rejectedServices.contains(check.serviceId()))) {
+                    || (write.service() != null
+                            && rejectedServices.contains(write.service().id()))
+                    || write.checks().stream().anyMatch(check -> rejectedServices.contains(check.serviceId()))) {
                 history.add("denied");
                 throw new ApiException(ApiException.Kind.FORBIDDEN, "Permission denied");
             }
@@ -347,12 +332,8 @@ class PushOrderSimulationTest {
                     allowed.merge(id, listedSeverity(id), Math::min);
                 }
                 if (listedSeverity(id) < allowed.get(id)) {
-                    throw new AssertionError(
-                            "%s is listed as %s after:%n%s"
-                                    .formatted(
-                                            id,
-                                            STATUSES.get(listedSeverity(id)),
-                                            String.join("\n", lastEvents())));
+                    throw new AssertionError("%s is listed as %s after:%n%s"
+                            .formatted(id, STATUSES.get(listedSeverity(id)), String.join("\n", lastEvents())));
                 }
             }
         }
@@ -404,13 +385,12 @@ class PushOrderSimulationTest {
         }
 
         private List<String> acceptedChecks(Collection<HealthCheck> checks, String group) {
-            return describe(
-                    checks.stream()
-                            .filter(check -> check.serviceId().equals(group))
-                            .filter(check -> {
-                                LocalCheck local = tables.checkEntry(check.checkId());
-                                return local == null || !isOversized(local.view());
-                            }));
+            return describe(checks.stream()
+                    .filter(check -> check.serviceId().equals(group))
+                    .filter(check -> {
+                        LocalCheck local = tables.checkEntry(check.checkId());
+                        return local == null || !isOversized(local.view());
+                    }));
         }
 
         private static List<String> describe(Stream<HealthCheck> checks) {

@@ -37,23 +37,18 @@ import registry.server.config.AclConfig;
 import registry.server.health.HealthEndpoint;
 
 /**
- * Tests the agent's local state against a real server. The agent and the server share one process
- * and one database, as they do in a single-node cluster.
+ * Tests the agent's local state against a real server. The agent and the server share one process and one database, as
+ * they do in a single-node cluster.
  */
 class RealServerTest {
     private static final Definitions FILES =
-            files(
-                    service(
-                            "web",
-                            "web",
-                            80,
-                            List.of("a"),
-                            false,
-                            Checks.ttl("t", Duration.ofHours(1), "passing")));
+            files(service("web", "web", 80, List.of("a"), false, Checks.ttl("t", Duration.ofHours(1), "passing")));
 
     private final AtomicInteger calls = new AtomicInteger();
 
-    @TempDir Path dir;
+    @TempDir
+    Path dir;
+
     private SingleServer single;
     private Server server;
     private LocalStore store;
@@ -70,20 +65,17 @@ class RealServerTest {
     }
 
     private ServerClient counted(Server server) {
-        return (ServerClient)
-                Proxy.newProxyInstance(
-                        getClass().getClassLoader(),
-                        new Class<?>[] {ServerClient.class},
-                        (proxy, method, arguments) -> {
-                            if (method.getName().equals("write")) {
-                                calls.incrementAndGet();
-                            }
-                            try {
-                                return method.invoke(server, arguments);
-                            } catch (InvocationTargetException e) {
-                                throw e.getCause();
-                            }
-                        });
+        return (ServerClient) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {ServerClient.class}, (proxy, method, arguments) -> {
+                    if (method.getName().equals("write")) {
+                        calls.incrementAndGet();
+                    }
+                    try {
+                        return method.invoke(server, arguments);
+                    } catch (InvocationTargetException e) {
+                        throw e.getCause();
+                    }
+                });
     }
 
     @AfterEach
@@ -95,36 +87,26 @@ class RealServerTest {
     @Test
     void fullSyncDoesNotResendUnchangedEntries() throws Exception {
         awaitWakeUp().until(() -> status("t").equals("passing"));
-        var service =
-                Json.read(
-                        """
+        var service = Json.read("""
                         {"ID":"Mesh","Name":"Web","Port":80,"Tags":["b","a"],"Address":"10.0.0.7","Meta":{"a":"b"},
                          "TaggedAddresses":{"wan":{"Address":"192.0.2.7","Port":81}},"Weights":{"Passing":3,"Warning":0},
                          "Kind":"connect-proxy","Proxy":{"DestinationServiceName":"api","Config":{"a":1}},"Connect":{"Native":true}}
-                        """
-                                .getBytes(UTF_8),
-                        ServiceDefinition.class);
-        CheckDefinition check =
-                Checks.check(
-                        "C",
-                        json ->
-                                json.put("TCP", "127.0.0.1:1")
-                                        .put("Interval", "1h")
-                                        .put("Timeout", "15.5s")
-                                        .put("Notes", "some"));
+                        """.getBytes(UTF_8), ServiceDefinition.class);
+        CheckDefinition check = Checks.check(
+                "C",
+                json -> json.put("TCP", "127.0.0.1:1")
+                        .put("Interval", "1h")
+                        .put("Timeout", "15.5s")
+                        .put("Notes", "some"));
         state.addService(ALLOW_ALL, service.with("", List.of(check), service.weights()), false);
-        awaitWakeUp()
-                .until(() ->
-                        new String(query(HealthEndpoint.NODE).body(), UTF_8)
-                                .contains("connection refused"));
+        awaitWakeUp().until(() -> new String(query(HealthEndpoint.NODE).body(), UTF_8).contains("connection refused"));
         state.addService(ALLOW_ALL, service("last", "last"), false);
         int before = calls.get();
 
         // Deregistering a check directly in the catalog triggers a full sync. The sync must restore
         // that check with one write and leave the other entries alone.
         for (int times = 1; times <= 2; times++) {
-            server.write(
-                    CatalogEndpoint.DEREGISTER, new CatalogDeregistration("dc1", "n1", "", "t"));
+            server.write(CatalogEndpoint.DEREGISTER, new CatalogDeregistration("dc1", "n1", "", "t"));
             awaitWakeUp().until(() -> status("t").equals("passing"));
             assertThat(calls).hasValue(before + times);
         }
@@ -132,8 +114,7 @@ class RealServerTest {
 
     private String status(String checkId) throws InterruptedException {
         try {
-            for (HealthCheck check :
-                    Json.read(query(HealthEndpoint.NODE).body(), HealthCheck[].class)) {
+            for (HealthCheck check : Json.read(query(HealthEndpoint.NODE).body(), HealthCheck[].class)) {
                 if (check.checkId().equals(checkId)) {
                     return check.status();
                 }

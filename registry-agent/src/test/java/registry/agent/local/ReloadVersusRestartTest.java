@@ -37,9 +37,9 @@ import registry.common.acl.Rule;
 import registry.common.task.VirtualClock;
 
 /**
- * Mixes random file edits, API calls, reloads and restarts, with few IDs so that they collide and
- * move. Before each reload, a second agent starts from a copy of the database. Both must end up
- * with the same services, checks and results.
+ * Mixes random file edits, API calls, reloads and restarts, with few IDs so that they collide and move. Before each
+ * reload, a second agent starts from a copy of the database. Both must end up with the same services, checks and
+ * results.
  */
 @Isolated
 class ReloadVersusRestartTest {
@@ -52,8 +52,11 @@ class ReloadVersusRestartTest {
     private final List<CheckDefinition> fileChecks = new ArrayList<>();
     private SplittableRandom random;
 
-    @AutoClose private LocalFixture agent;
-    @AutoClose private LocalFixture restarted;
+    @AutoClose
+    private LocalFixture agent;
+
+    @AutoClose
+    private LocalFixture restarted;
 
     @BeforeEach
     void open(@TempDir Path dir, @TempDir Path otherDir) throws Exception {
@@ -94,9 +97,7 @@ class ReloadVersusRestartTest {
                 compare();
             } catch (AssertionError e) {
                 throw new AssertionError(
-                        "seed %d, round %d, from %s: %s"
-                                .formatted(seed, round, before, e.getMessage()),
-                        e);
+                        "seed %d, round %d, from %s: %s".formatted(seed, round, before, e.getMessage()), e);
             }
         }
     }
@@ -107,10 +108,8 @@ class ReloadVersusRestartTest {
         try {
             restarted.restartFrom(agent, files);
         } catch (ApiException missingService) {
-            fileChecks.removeIf(check ->
-                    !check.serviceId().isEmpty()
-                            && fileServices.stream()
-                                    .noneMatch(s -> s.id().equalsIgnoreCase(check.serviceId())));
+            fileChecks.removeIf(check -> !check.serviceId().isEmpty()
+                    && fileServices.stream().noneMatch(s -> s.id().equalsIgnoreCase(check.serviceId())));
             files = files();
             restarted.restartFrom(agent, files);
         }
@@ -137,9 +136,8 @@ class ReloadVersusRestartTest {
     }
 
     private void awaitCatalog() {
-        LocalFixture.await(() ->
-                assertThat(summarize(servers.checks("n1").values()))
-                        .isEqualTo(summarize(agent.state.checks().values())));
+        LocalFixture.await(() -> assertThat(summarize(servers.checks("n1").values()))
+                .isEqualTo(summarize(agent.state.checks().values())));
     }
 
     private static List<String> summarize(Collection<HealthCheck> checks) {
@@ -176,8 +174,7 @@ class ReloadVersusRestartTest {
                 case 2 -> state.removeService(ALLOW_ALL, pick(SERVICE_IDS));
                 case 3, 4 -> state.addCheck(ALLOW_ALL, standaloneCheck());
                 case 5 -> state.removeCheck(ALLOW_ALL, pick(CHECK_IDS));
-                default ->
-                        state.setMaintenance(ALLOW_ALL, pickOwner(), random.nextBoolean(), "why");
+                default -> state.setMaintenance(ALLOW_ALL, pickOwner(), random.nextBoolean(), "why");
             }
         } catch (ApiException e) {
             assertThat(e.kind()).isEqualTo(ApiException.Kind.NOT_FOUND);
@@ -202,12 +199,10 @@ class ReloadVersusRestartTest {
     private ServiceDefinition service() {
         String id = pick(SERVICE_IDS);
         String name = LocalTables.group(id) + pick(List.of("-web", "-web", "-db"));
-        ServiceDefinition plain =
-                LocalFixture.service(id, name, random.nextInt(1, 3), List.of(), false);
-        List<CheckDefinition> checks =
-                Stream.generate(() -> check(random.nextBoolean() ? "" : pick(CHECK_IDS)))
-                        .limit(random.nextInt(4))
-                        .toList();
+        ServiceDefinition plain = LocalFixture.service(id, name, random.nextInt(1, 3), List.of(), false);
+        List<CheckDefinition> checks = Stream.generate(() -> check(random.nextBoolean() ? "" : pick(CHECK_IDS)))
+                .limit(random.nextInt(4))
+                .toList();
         return plain.with(pick(List.of("", "secret")), checks, plain.weights());
     }
 
@@ -231,18 +226,15 @@ class ReloadVersusRestartTest {
     /** Describes the services and checks, without the suffixes of colliding IDs. */
     private static List<String> describe(LocalState state) {
         Stream<String> services =
-                state.services().values().stream()
-                        .map(s -> "%s %s:%d".formatted(s.id(), s.service(), s.port()));
-        Stream<String> checks =
-                state.checks().values().stream()
-                        .map(c ->
-                                String.join(
-                                        " ",
-                                        c.serviceId() + "/" + c.checkId().replaceAll("@.*", ""),
-                                        c.name(),
-                                        c.notes(),
-                                        c.status(),
-                                        c.output()));
+                state.services().values().stream().map(s -> "%s %s:%d".formatted(s.id(), s.service(), s.port()));
+        Stream<String> checks = state.checks().values().stream()
+                .map(c -> String.join(
+                        " ",
+                        c.serviceId() + "/" + c.checkId().replaceAll("@.*", ""),
+                        c.name(),
+                        c.notes(),
+                        c.status(),
+                        c.output()));
         return Stream.concat(services, checks).sorted().toList();
     }
 

@@ -34,9 +34,9 @@ import registry.server.state.State;
 import registry.server.state.Tx;
 
 /**
- * The server's real catalog commands behind a network in virtual time. Requests and responses are
- * delayed independently, so they overtake each other. A token is the name of the one service that
- * it may write; the agent's token may write everything.
+ * The server's real catalog commands behind a network in virtual time. Requests and responses are delayed
+ * independently, so they overtake each other. A token is the name of the one service that it may write; the agent's
+ * token may write everything.
  */
 final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
     private static final String NODE = "n1";
@@ -55,14 +55,13 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
     double failureRate;
 
     /** The errors of requests that fail without being served. */
-    List<ApiException.Kind> failures =
-            List.of(
-                    ApiException.Kind.NO_LEADER,
-                    ApiException.Kind.OVERLOADED,
-                    ApiException.Kind.INTERNAL,
-                    ApiException.Kind.REFUSED,
-                    ApiException.Kind.FORBIDDEN,
-                    ApiException.Kind.TOO_LARGE);
+    List<ApiException.Kind> failures = List.of(
+            ApiException.Kind.NO_LEADER,
+            ApiException.Kind.OVERLOADED,
+            ApiException.Kind.INTERNAL,
+            ApiException.Kind.REFUSED,
+            ApiException.Kind.FORBIDDEN,
+            ApiException.Kind.TOO_LARGE);
 
     /** Whether a write can be applied after the agent was told that its outcome is unknown. */
     boolean appliesAbandonedWrites;
@@ -145,9 +144,7 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
             throw new ApiException(ApiException.Kind.FORBIDDEN, "Permission denied");
         }
         if (request.route() == CatalogEndpoint.DEREGISTER) {
-            return write(
-                    new CatalogOp.Deregister(
-                            Json.read(request.body(), CatalogDeregistration.class)));
+            return write(new CatalogOp.Deregister(Json.read(request.body(), CatalogDeregistration.class)));
         }
         if (request.route() == AgentNodeEndpoint.REGISTER) {
             var registration = Json.read(request.body(), CatalogRegistration.class);
@@ -156,13 +153,10 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
         }
         beforeQuery.run();
         boolean readsServices = request.route() != AgentNodeEndpoint.CHECKS;
-        long index =
-                1
-                        + (readsServices
-                                ? Math.max(
-                                        state.index(IndexKeys.NODES),
-                                        state.index(IndexKeys.SERVICES))
-                                : state.index(IndexKeys.CHECKS));
+        long index = 1
+                + (readsServices
+                        ? Math.max(state.index(IndexKeys.NODES), state.index(IndexKeys.SERVICES))
+                        : state.index(IndexKeys.CHECKS));
         if (index <= request.minIndex()) {
             throw new BlockedException();
         }
@@ -187,8 +181,7 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
             CatalogPermissions.putService(state, caller, NODE, service);
         }
         for (HealthCheck check : registration.checks()) {
-            CatalogPermissions.putCheck(
-                    state, caller, NODE, check, service == null ? null : service.service());
+            CatalogPermissions.putCheck(state, caller, NODE, check, service == null ? null : service.service());
         }
     }
 
@@ -219,7 +212,9 @@ final class SimulatedCatalog implements ServerClient, CatalogClient.Runner {
     }
 
     List<NodeService> services() {
-        return CatalogTable.instancesOn(state, NODE).stream().map(Instance::service).toList();
+        return CatalogTable.instancesOn(state, NODE).stream()
+                .map(Instance::service)
+                .toList();
     }
 
     List<HealthCheck> checks() {

@@ -16,16 +16,13 @@ class WriteBehindBufferTest {
     void keepsOnlyTheLastValueOfEachKeyWhileTheWriterIsBlocked() {
         var unblocked = new CompletableFuture<Long>();
         List<Map<String, byte[]>> batches = new CopyOnWriteArrayList<>();
-        var buffer =
-                new WriteBehindBuffer(rows -> {
-                    batches.add(rows);
-                    return unblocked.join();
-                });
+        var buffer = new WriteBehindBuffer(rows -> {
+            batches.add(rows);
+            return unblocked.join();
+        });
 
         for (byte value = 0; value <= 100; value++) {
-            var _ =
-                    buffer.submit(
-                            Map.of("result", new byte[] {value}, "removed", new byte[] {value}));
+            var _ = buffer.submit(Map.of("result", new byte[] {value}, "removed", new byte[] {value}));
             buffer.flushUnlessStalled(Duration.ofMillis(1));
         }
         CompletableFuture<Long> last = buffer.submit(Collections.singletonMap("removed", null));
@@ -35,9 +32,7 @@ class WriteBehindBufferTest {
 
         assertThat(last).isCompletedWithValue(7L);
         assertThat(batches).hasSize(2);
-        assertThat(batches.getLast())
-                .containsEntry("result", new byte[] {100})
-                .containsEntry("removed", null);
+        assertThat(batches.getLast()).containsEntry("result", new byte[] {100}).containsEntry("removed", null);
     }
 
     @Test

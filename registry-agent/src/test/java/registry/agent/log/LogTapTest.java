@@ -10,10 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Tests log taps. A tap receives the agent's log lines at its own log level, regardless of the
- * configured level.
- */
+/** Tests log taps. A tap receives the agent's log lines at its own log level, regardless of the configured level. */
 class LogTapTest {
     private static final Logger AGENT = LoggerFactory.getLogger("registry.agent.http.Thing");
     private static final Logger JETTY = LoggerFactory.getLogger("org.eclipse.jetty.io.Thing");
@@ -62,8 +59,8 @@ class LogTapTest {
     }
 
     /**
-     * Streaming a line makes Jetty log at debug level. If a tap received that output, each line
-     * would produce another in an endless loop.
+     * Streaming a line makes Jetty log at debug level. If a tap received that output, each line would produce another
+     * in an endless loop.
      */
     @Test
     void doesNotReceiveJettyDebugLines() throws Exception {

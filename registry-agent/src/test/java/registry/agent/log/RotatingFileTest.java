@@ -21,7 +21,9 @@ import registry.common.task.VirtualClock;
 class RotatingFileTest {
     private static final Duration DAY = Duration.ofDays(1);
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private final VirtualClock clock = new VirtualClock();
 
     RotatingFileTest() {
@@ -42,8 +44,7 @@ class RotatingFileTest {
     @Test
     void reportsPathAndReasonWhenDirectoryCannotBeCreated() throws IOException {
         Path file = Files.writeString(directory.resolve("taken"), "");
-        assertThatThrownBy(
-                        () -> new RotatingFile(new LogFile(file + "/x/", 0, DAY, 0), clock).close())
+        assertThatThrownBy(() -> new RotatingFile(new LogFile(file + "/x/", 0, DAY, 0), clock).close())
                 .isInstanceOf(IOException.class)
                 .hasMessageMatching("failed to open log_file: " + file + "[/x]*: \\w.*");
     }
@@ -73,8 +74,9 @@ class RotatingFileTest {
     void keepsConfiguredNumberOfRotatedFiles(int maxFiles, int kept) throws IOException {
         Files.writeString(directory.resolve("consul-mine.log"), "not a rotated file");
         log(new LogFile(directory + "/", 1, DAY, maxFiles), "1", "2", "3", "4", "5");
-        List<String> rotated =
-                names().stream().filter(name -> name.matches("consul-\\d+\\.log")).toList();
+        List<String> rotated = names().stream()
+                .filter(name -> name.matches("consul-\\d+\\.log"))
+                .toList();
         assertThat(rotated).hasSize(kept);
         assertThat(names()).contains("consul.log", "consul-mine.log").hasSize(kept + 2);
         assertThat(directory.resolve("consul.log")).hasContent("5");
@@ -83,9 +85,7 @@ class RotatingFileTest {
         }
     }
 
-    /**
-     * Simulates logrotate, which renames the log file and then signals the process to reopen it.
-     */
+    /** Simulates logrotate, which renames the log file and then signals the process to reopen it. */
     @Test
     void writesToRenamedFileUntilReopened() throws IOException {
         var config = new LogFile(directory.resolve("a.log").toString(), 0, DAY, 0);
@@ -114,8 +114,8 @@ class RotatingFileTest {
     }
 
     /**
-     * Logging must continue if the file cannot be created again, for example because root owns the
-     * directory and the agent runs as another user.
+     * Logging must continue if the file cannot be created again, for example because root owns the directory and the
+     * agent runs as another user.
      */
     @Test
     void keepsWritingToRenamedFileWhenReopenFails() throws IOException {

@@ -36,10 +36,7 @@ import registry.server.session.SessionEndpoint;
 class MetricsTest {
     private static final ServerRequest DESTROY = ServerRequest.of(SessionEndpoint.DESTROY, "id");
 
-    /**
-     * The simulated time. It starts at 2026-11-22 12:00:40 UTC to match the recorded Consul
-     * responses.
-     */
+    /** The simulated time. It starts at 2026-11-22 12:00:40 UTC to match the recorded Consul responses. */
     private final VirtualClock clock = new VirtualClock();
 
     MetricsTest() {
@@ -47,8 +44,7 @@ class MetricsTest {
     }
 
     private Metrics metrics(Telemetry telemetry) {
-        return new Metrics(
-                telemetry, List.of(sink -> sink.put("runtime.alloc_bytes", 5, "pool", "a")), clock);
+        return new Metrics(telemetry, List.of(sink -> sink.put("runtime.alloc_bytes", 5, "pool", "a")), clock);
     }
 
     private static Telemetry plain() {
@@ -67,10 +63,7 @@ class MetricsTest {
         "STALL_MILLIS,   consul_gossip_stall_sum"
     })
     void gossipMetricStartsAtZeroAndNeverExpires(GossipMetric metric, String name) {
-        Metrics metrics =
-                metrics(
-                        new Telemetry(
-                                Duration.ofMinutes(1), "", "consul", true, MetricsTargets.NONE));
+        Metrics metrics = metrics(new Telemetry(Duration.ofMinutes(1), "", "consul", true, MetricsTargets.NONE));
         var gossip = new GossipMetrics(metrics);
         assertThat(metrics.prometheus().lines()).contains(name + " 0");
 
@@ -81,25 +74,24 @@ class MetricsTest {
     }
 
     /**
-     * Covers statsd, statsite and DogStatsD. Unlike the other two, DogStatsD supports tags and adds
-     * the host name itself.
+     * Covers statsd, statsite and DogStatsD. Unlike the other two, DogStatsD supports tags and adds the host name
+     * itself.
      */
     @Test
     void sendsCompletedIntervalToStatsdSinks() throws Exception {
         try (var statsd = new DatagramSocket(0, InetAddress.getLoopbackAddress());
                 var dogstatsd = new DatagramSocket(0, InetAddress.getLoopbackAddress());
                 var statsite = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
-            var telemetry =
-                    new Telemetry(
-                            Duration.ZERO,
-                            "host-1",
-                            "consul",
-                            true,
-                            new MetricsTargets(
-                                    new HostPort("localhost", statsd.getLocalPort()),
-                                    new HostPort("localhost", statsite.getLocalPort()),
-                                    new HostPort("localhost", dogstatsd.getLocalPort()),
-                                    List.of("env:test")));
+            var telemetry = new Telemetry(
+                    Duration.ZERO,
+                    "host-1",
+                    "consul",
+                    true,
+                    new MetricsTargets(
+                            new HostPort("localhost", statsd.getLocalPort()),
+                            new HostPort("localhost", statsite.getLocalPort()),
+                            new HostPort("localhost", dogstatsd.getLocalPort()),
+                            List.of("env:test")));
             Metrics metrics = metrics(telemetry);
             metrics.sample("kvs.apply").add(1.5);
             metrics.counter("rpc.query", "kind", "a b").add(2);
@@ -119,8 +111,7 @@ class MetricsTest {
                         .contains("consul.api.http:1023.000000|ms|@0.25\n")
                         .contains("consul.kvs.apply:1.500000|ms\n");
                 assertThat(lines).startsWith(received(statsd));
-                assertThat(received(dogstatsd))
-                        .startsWith("consul.runtime.alloc_bytes:5.000000|g|#env:test,pool:a\n");
+                assertThat(received(dogstatsd)).startsWith("consul.runtime.alloc_bytes:5.000000|g|#env:test,pool:a\n");
             }
         }
     }
@@ -148,8 +139,7 @@ class MetricsTest {
         assertThat(finished.timestamp()).isEqualTo("2026-11-22 12:00:40 +0000 UTC");
         assertThat(finished.points()).isEmpty();
         assertThat(finished.counters())
-                .containsExactly(
-                        new Metrics.Interval("consul.rpc.query", 1, 0.1, 1, 1, 1, 1, 0, labels()));
+                .containsExactly(new Metrics.Interval("consul.rpc.query", 1, 0.1, 1, 1, 1, 1, 0, labels()));
         var shown = finished.samples().getFirst();
         assertThat(shown.name()).isEqualTo("consul.kvs.apply");
         assertThat(shown.count()).isEqualTo(3);
@@ -174,31 +164,22 @@ class MetricsTest {
         assertThat(metrics.report().samples())
                 .extracting(Metrics.Interval::name)
                 .containsExactly("consul.api.http", "consul.http.GET.v1.kv._");
-        assertThat(metrics.report().samples().getFirst().labels())
-                .isEqualTo(Map.of("method", "GET", "path", "v1_kv_"));
-        Metrics later =
-                metrics(
-                        new Telemetry(
-                                Duration.ZERO, "host-1", "consul", false, MetricsTargets.NONE));
+        assertThat(metrics.report().samples().getFirst().labels()).isEqualTo(Map.of("method", "GET", "path", "v1_kv_"));
+        Metrics later = metrics(new Telemetry(Duration.ZERO, "host-1", "consul", false, MetricsTargets.NONE));
         later.requests("PUT", "/v1/agent/reload").add(2);
         assertThat(later.report().samples()).hasSize(1);
     }
 
     @Test
     void prefixesGaugesWithHostnameUnlessDisabled() {
-        assertThat(metrics(plain()).report().gauges().getFirst().name())
-                .isEqualTo("consul.host-1.runtime.alloc_bytes");
+        assertThat(metrics(plain()).report().gauges().getFirst().name()).isEqualTo("consul.host-1.runtime.alloc_bytes");
         var without = new Telemetry(Duration.ZERO, "", "my", true, MetricsTargets.NONE);
-        assertThat(metrics(without).report().gauges().getFirst().name())
-                .isEqualTo("my.runtime.alloc_bytes");
+        assertThat(metrics(without).report().gauges().getFirst().name()).isEqualTo("my.runtime.alloc_bytes");
     }
 
     @Test
     void exportsTotalsAndQuantilesToPrometheus() {
-        Metrics metrics =
-                metrics(
-                        new Telemetry(
-                                Duration.ofSeconds(60), "", "consul", true, MetricsTargets.NONE));
+        Metrics metrics = metrics(new Telemetry(Duration.ofSeconds(60), "", "consul", true, MetricsTargets.NONE));
         Series apply = metrics.sample("kvs.apply");
         for (int n = 1; n <= 100; n++) {
             apply.add(n);
@@ -210,8 +191,7 @@ class MetricsTest {
                 .containsPattern("\nprocess_open_fds \\d+\n")
                 .containsPattern("\ngo_goroutines \\d+\n")
                 .containsPattern("\nprocess_resident_memory_bytes \\d{7,}\n")
-                .startsWith(
-                        """
+                .startsWith("""
                         # HELP consul_runtime_alloc_bytes Bytes of heap in use, including garbage that has not been collected yet.
                         # TYPE consul_runtime_alloc_bytes gauge
                         consul_runtime_alloc_bytes{pool="a"} 5
@@ -235,24 +215,17 @@ class MetricsTest {
                         """);
         clock.advance(Duration.ofMillis(30_000));
         assertThat(metrics.prometheus())
-                .contains(
-                        "consul_kvs_apply{quantile=\"0.5\"} NaN\n", "consul_kvs_apply_count 100\n");
+                .contains("consul_kvs_apply{quantile=\"0.5\"} NaN\n", "consul_kvs_apply_count 100\n");
         clock.advance(Duration.ofMillis(31_000));
-        assertThat(metrics.prometheus())
-                .doesNotContain("kvs_apply")
-                .contains("consul_rpc_query 2\n");
+        assertThat(metrics.prometheus()).doesNotContain("kvs_apply").contains("consul_rpc_query 2\n");
     }
 
     @Test
     void reportsRaftMetricsUnderConsulNames() {
-        Metrics metrics =
-                metrics(
-                        new Telemetry(
-                                Duration.ofSeconds(60), "", "consul", true, MetricsTargets.NONE));
+        Metrics metrics = metrics(new Telemetry(Duration.ofSeconds(60), "", "consul", true, MetricsTargets.NONE));
         var raft = new RaftMetrics(metrics);
         // Counters must start at 0, or Prometheus would miss their first increment.
-        assertThat(metrics.prometheus())
-                .contains("consul_raft_state_candidate 0\n", "consul_raft_state_leader 0\n");
+        assertThat(metrics.prometheus()).contains("consul_raft_state_candidate 0\n", "consul_raft_state_leader 0\n");
         raft.electionStarted();
         raft.electionStarted();
         raft.electionWon();
@@ -281,10 +254,7 @@ class MetricsTest {
 
     @Test
     void countsRpcsAndFailures() throws InterruptedException {
-        Metrics metrics =
-                metrics(
-                        new Telemetry(
-                                Duration.ofSeconds(60), "", "consul", true, MetricsTargets.NONE));
+        Metrics metrics = metrics(new Telemetry(Duration.ofSeconds(60), "", "consul", true, MetricsTargets.NONE));
         var succeeding = new MeteredServerClient(new StubServers(), metrics);
         succeeding.call(DESTROY);
         for (ApiException error : List.of(ApiException.noLeader(), ApiException.notFound("x"))) {
@@ -293,8 +263,7 @@ class MetricsTest {
             ServerRequest read = ServerRequest.of(CatalogEndpoint.NODES);
             assertThatThrownBy(() -> failing.call(read)).isSameAs(error);
         }
-        assertThat(metrics.prometheus())
-                .contains("consul_client_rpc 5\n", "consul_client_rpc_failed 2\n");
+        assertThat(metrics.prometheus()).contains("consul_client_rpc 5\n", "consul_client_rpc_failed 2\n");
     }
 
     private static final class Failing extends StubServers {

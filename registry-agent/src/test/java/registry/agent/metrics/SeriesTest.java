@@ -37,10 +37,7 @@ class SeriesTest {
         assertThat(series.quantiles(1)).containsExactly(8);
     }
 
-    /**
-     * Adds {@code value} to the series {@code count} times, advancing the clock by one millisecond
-     * each time.
-     */
+    /** Adds {@code value} to the series {@code count} times, advancing the clock by one millisecond each time. */
     private void add(int count, double value) {
         for (int i = 0; i < count; i++) {
             clock.advance(Duration.ofMillis(1));

@@ -24,32 +24,28 @@ class SystemResolverTest {
     }
 
     /**
-     * The lookup of the local host name must time out quickly. Otherwise an unresponsive DNS server
-     * delays startup by ten seconds.
+     * The lookup of the local host name must time out quickly. Otherwise an unresponsive DNS server delays startup by
+     * ten seconds.
      */
     @Test
     void timesOutLookupOfLocalHostName() throws UnknownHostException {
         var silent = new CompletableFuture<Stream<InetAddress>>();
-        var system =
-                new InetAddressResolver() {
-                    @Override
-                    public Stream<InetAddress> lookupByName(String host, LookupPolicy policy) {
-                        return host.equals("own")
-                                ? silent.join()
-                                : Stream.of(InetAddress.getLoopbackAddress());
-                    }
+        var system = new InetAddressResolver() {
+            @Override
+            public Stream<InetAddress> lookupByName(String host, LookupPolicy policy) {
+                return host.equals("own") ? silent.join() : Stream.of(InetAddress.getLoopbackAddress());
+            }
 
-                    @Override
-                    public String lookupByAddress(byte[] address) {
-                        return "";
-                    }
-                };
+            @Override
+            public String lookupByAddress(byte[] address) {
+                return "";
+            }
+        };
         InetAddressResolver resolver = SystemResolver.resolver(system, "own");
         LookupPolicy any = LookupPolicy.of(LookupPolicy.IPV4);
 
         assertThat(resolver.lookupByName("other", any)).hasSize(1);
-        assertThatThrownBy(() -> resolver.lookupByName("own", any))
-                .isInstanceOf(UnknownHostException.class);
+        assertThatThrownBy(() -> resolver.lookupByName("own", any)).isInstanceOf(UnknownHostException.class);
         silent.complete(Stream.of());
     }
 }

@@ -43,13 +43,7 @@ class SystemdStatusTest {
                 .isEqualTo("waiting for 1 more server: 2 of 3 found");
         assertThat(SystemdStatus.describe(true, 1, Optional.empty(), List.of(one), 0))
                 .isEqualTo("waiting for a leader among 1 server");
-        assertThat(
-                        SystemdStatus.describe(
-                                true,
-                                3,
-                                Optional.of("10.0.0.2:8300"),
-                                List.of(one, two, client),
-                                12))
+        assertThat(SystemdStatus.describe(true, 3, Optional.of("10.0.0.2:8300"), List.of(one, two, client), 12))
                 .isEqualTo("leader n2, 2 servers, 12 services");
         assertThat(SystemdStatus.describe(true, 1, Optional.of("10.0.0.1:8300"), List.of(), 1))
                 .as("before gossip has started")
@@ -68,22 +62,18 @@ class SystemdStatusTest {
     @Test
     void apiIsUnresponsiveWhenRequestTimesOut() throws Exception {
         try (var stuck = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
-            var api =
-                    RegistryClient.shortLived(
-                            URI.create("http://127.0.0.1:" + stuck.getLocalPort()),
-                            Map.of(),
-                            ClientTls.DEFAULT);
+            var api = RegistryClient.shortLived(
+                    URI.create("http://127.0.0.1:" + stuck.getLocalPort()), Map.of(), ClientTls.DEFAULT);
             assertThat(SystemdStatus.isResponsive(api, Duration.ofMillis(50))).isFalse();
-            Thread.ofVirtual()
-                    .start(() -> {
-                        try {
-                            while (true) {
-                                stuck.accept().close();
-                            }
-                        } catch (IOException e) {
-                            // The test has ended.
-                        }
-                    });
+            Thread.ofVirtual().start(() -> {
+                try {
+                    while (true) {
+                        stuck.accept().close();
+                    }
+                } catch (IOException e) {
+                    // The test has ended.
+                }
+            });
             assertThat(SystemdStatus.isResponsive(api, Duration.ofSeconds(30)))
                     .as("a connection that is closed by a limit counts as a response")
                     .isTrue();

@@ -53,9 +53,7 @@ class AgentCacheTest {
     void refreshesEntryAndServesItWhileServersAreUnreachable() {
         site.set("[a]");
         ApiResponse first = read(WEB);
-        var blocked =
-                CompletableFuture.supplyAsync(
-                        () -> read(WEB.waiting(first.index(), Duration.ofMinutes(1))));
+        var blocked = CompletableFuture.supplyAsync(() -> read(WEB.waiting(first.index(), Duration.ofMinutes(1))));
         site.set("[b]");
         assertThat(blocked.join().body()).asString(UTF_8).isEqualTo("[b]");
 
@@ -76,11 +74,7 @@ class AgentCacheTest {
     @Test
     void ageIncludesAgeAtServerAndTimeInCache() throws InterruptedException {
         ApiResponse first = site.call(WEB);
-        cache.put(
-                client,
-                site,
-                WEB,
-                first.with(new ApiResponse.QueryMeta(false, first.index(), true, 60_000)));
+        cache.put(client, site, WEB, first.with(new ApiResponse.QueryMeta(false, first.index(), true, 60_000)));
         clock.advance(Duration.ofMillis(1));
         assertThat(read(WEB).lastContactMillis()).isEqualTo(60_001);
 
@@ -149,15 +143,13 @@ class AgentCacheTest {
         var result = new CompletableFuture<ApiResponse>();
         ServerRequest query = request.waiting(index, Duration.ofMinutes(5));
         Thread thread = Thread.ofVirtual().start(() -> result.complete(read(query)));
-        awaitWakeUp()
-                .until(() -> result.isDone() || thread.getState() == Thread.State.TIMED_WAITING);
+        awaitWakeUp().until(() -> result.isDone() || thread.getState() == Thread.State.TIMED_WAITING);
         return result;
     }
 
     @Test
     void doesNotCacheLargeRequests() {
-        ServerRequest large =
-                ServerRequest.of(WEB.route(), "web", Map.of("tag", List.of("x".repeat(100_000))));
+        ServerRequest large = ServerRequest.of(WEB.route(), "web", Map.of("tag", List.of("x".repeat(100_000))));
         read(large);
         read(WEB);
         assertThat(cache.find(large)).isNull();
@@ -214,10 +206,9 @@ class AgentCacheTest {
 
     /** Lets the refresh thread's retry delays elapse until the condition holds. */
     private void advanceUntil(Callable<Boolean> condition) {
-        awaitWakeUp()
-                .until(() -> {
-                    clock.advance(Duration.ofSeconds(1));
-                    return condition.call();
-                });
+        awaitWakeUp().until(() -> {
+            clock.advance(Duration.ofSeconds(1));
+            return condition.call();
+        });
     }
 }

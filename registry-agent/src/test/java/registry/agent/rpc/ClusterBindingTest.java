@@ -28,8 +28,12 @@ class ClusterBindingTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
     private final FakeGossip gossip = new FakeGossip();
-    @AutoClose private final Transport server = new Transport(() -> CLUSTER_ID, null);
-    @TempDir private Path directory;
+
+    @AutoClose
+    private final Transport server = new Transport(() -> CLUSTER_ID, null);
+
+    @TempDir
+    private Path directory;
 
     @Test
     void storesClusterIdBeforeUsingIt() throws IOException {
@@ -63,24 +67,19 @@ class ClusterBindingTest {
 
     private void startServer() throws IOException {
         int port = server.listen(new InetSocketAddress("127.0.0.1", 0)).getPort();
-        var status =
-                new ServerStatus(
-                        "dc1",
-                        new ClusterNotes.Server("s1", "s1", "s1", "127.0.0.1:" + port),
-                        ServerStatus.Phase.ACTIVE,
-                        CLUSTER_ID,
-                        0,
-                        BootstrapVote.NONE,
-                        false,
-                        ServerStatus.Raft.NOT_RUNNING,
-                        new ClusterNotes(0, List.of(), List.of(), List.of(), List.of()),
-                        new ServerStatus.Resources(
-                                false,
-                                new ServerStatus.Heap(1, 0, 0),
-                                1,
-                                ServerStatus.ACL_DISABLED),
-                        List.of(),
-                        "");
+        var status = new ServerStatus(
+                "dc1",
+                new ClusterNotes.Server("s1", "s1", "s1", "127.0.0.1:" + port),
+                ServerStatus.Phase.ACTIVE,
+                CLUSTER_ID,
+                0,
+                BootstrapVote.NONE,
+                false,
+                ServerStatus.Raft.NOT_RUNNING,
+                new ClusterNotes(0, List.of(), List.of(), List.of(), List.of()),
+                new ServerStatus.Resources(false, new ServerStatus.Heap(1, 0, 0), 1, ServerStatus.ACL_DISABLED),
+                List.of(),
+                "");
         server.serve(ServerStatusPoller.service("s1", () -> status, _ -> {}));
         gossip.put("s1", port, MembershipView.State.ALIVE);
     }

@@ -51,10 +51,7 @@ class DatacenterFailoverClientTest {
         assertThat(text(read(PASSING))).isEqualTo("[own]");
     }
 
-    /**
-     * A failover must change the index, because clients assume that an unchanged index means an
-     * unchanged response.
-     */
+    /** A failover must change the index, because clients assume that an unchanged index means an unchanged response. */
     @Test
     void changesIndexOnFailover() throws InterruptedException {
         near.instances = "[near]";
@@ -111,8 +108,7 @@ class DatacenterFailoverClientTest {
 
     /** DNS reads all instances, and omits the critical ones itself. */
     @Test
-    void failsInsteadOfReturningCriticalInstancesWhenDatacenterIsUnreachable()
-            throws InterruptedException {
+    void failsInsteadOfReturningCriticalInstancesWhenDatacenterIsUnreachable() throws InterruptedException {
         ServerRequest all = ServerRequest.of(HealthEndpoint.SERVICE, "web");
         String instance = "[{\"Checks\":[{\"Status\":\"passing\"},{\"Status\":\"%s\"}]}]";
         local.unfiltered = instance.formatted("critical");

@@ -13,16 +13,7 @@ final class FakeGossip extends EmptyMembership {
 
     void put(String name, int port, State state) {
         peers.removeIf(peer -> peer.name().equals(name));
-        peers.add(
-                new Peer(
-                        name,
-                        name,
-                        "127.0.0.1",
-                        true,
-                        port,
-                        state,
-                        new TreeMap<>(),
-                        new TreeMap<>()));
+        peers.add(new Peer(name, name, "127.0.0.1", true, port, state, new TreeMap<>(), new TreeMap<>()));
         listeners.forEach(Runnable::run);
     }
 

@@ -11,9 +11,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
-/**
- * A test helper that keeps blocking queries pending in a fake server until the test completes them.
- */
+/** A test helper that keeps blocking queries pending in a fake server until the test completes them. */
 final class HeldReads {
     private final List<CompletableFuture<ApiResponse>> pending = new CopyOnWriteArrayList<>();
     private final AtomicInteger interrupted = new AtomicInteger();

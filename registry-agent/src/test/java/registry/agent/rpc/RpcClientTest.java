@@ -70,8 +70,8 @@ class RpcClientTest {
         final List<RequestId> ids = new CopyOnWriteArrayList<>();
 
         /**
-         * If not null, this server dies on the next write. The successor then becomes the leader
-         * and is added to the membership view.
+         * If not null, this server dies on the next write. The successor then becomes the leader and is added to the
+         * membership view.
          */
         volatile FakeServer successor;
 
@@ -88,14 +88,7 @@ class RpcClientTest {
             InetSocketAddress at = serverTransport.listen(new InetSocketAddress("127.0.0.1", 0));
             this.port = at.getPort();
             this.address = "127.0.0.1:" + port;
-            this.rpc =
-                    new LeaderForwarder(
-                            this,
-                            serverTransport,
-                            name,
-                            address,
-                            Datacenters.NONE,
-                            ServerRoutes::find);
+            this.rpc = new LeaderForwarder(this, serverTransport, name, address, Datacenters.NONE, ServerRoutes::find);
             serverTransport.serve(rpc.service(() -> false));
             opened.add(this);
             gossip.put(name, port, MembershipView.State.ALIVE);
@@ -146,8 +139,8 @@ class RpcClientTest {
     }
 
     /**
-     * Warms up the JSON codecs. Their first use can take a second on a busy machine, which would
-     * make a server appear unresponsive.
+     * Warms up the JSON codecs. Their first use can take a second on a busy machine, which would make a server appear
+     * unresponsive.
      */
     @BeforeAll
     static void loadCodecs() {
@@ -182,9 +175,9 @@ class RpcClientTest {
     }
 
     /**
-     * Completes every attempt of a blocking query that reaches {@code server}, until the client has
-     * a response. Completing one attempt is not enough, because the client abandons that attempt
-     * and sends another if a status probe times out on a slow host.
+     * Completes every attempt of a blocking query that reaches {@code server}, until the client has a response.
+     * Completing one attempt is not enough, because the client abandons that attempt and sends another if a status
+     * probe times out on a slow host.
      */
     private static void completeQuery(FakeServer server, Future<ApiResponse> response) {
         await().until(() -> {
@@ -195,8 +188,7 @@ class RpcClientTest {
 
     @Test
     void failsWhenNoServerIsKnown() {
-        assertThatThrownBy(() -> client().write(CatalogEndpoint.DEREGISTER, ""))
-                .hasMessage("No known Consul servers");
+        assertThatThrownBy(() -> client().write(CatalogEndpoint.DEREGISTER, "")).hasMessage("No known Consul servers");
     }
 
     @Test
@@ -220,9 +212,8 @@ class RpcClientTest {
         // The client may learn the leader's address from the follower (s1) before it has heard
         // from the leader (s2). Each fake server omits the other from its peer list, so a peer
         // list that contains s2 proves that s2 has responded.
-        await().until(() ->
-                client.leaderAddress().equals(Optional.of(s2.address))
-                        && client.peers().contains(s2.address));
+        await().until(() -> client.leaderAddress().equals(Optional.of(s2.address))
+                && client.peers().contains(s2.address));
         Future<ApiResponse> response = HeldReads.startRead(client, query(0));
         assertThat(respondingServer(response)).isEqualTo("s2");
         assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
@@ -278,7 +269,8 @@ class RpcClientTest {
         assertThat(respondingServer(blocked)).isEqualTo("s2");
         // If a status probe of s2 times out, the client uses s1 until the next probe succeeds.
         ServerRequest staleRead = query(0).with(Consistency.STALE);
-        await().until(() -> respondingServer(HeldReads.startRead(client, staleRead)).equals("s2"));
+        await().until(() ->
+                respondingServer(HeldReads.startRead(client, staleRead)).equals("s2"));
     }
 
     @Test
@@ -306,24 +298,21 @@ class RpcClientTest {
         await().until(() -> client.leaderAddress().equals(Optional.of(s1.address)));
         byte[] block = new byte[1 << 20];
         new Random(1).nextBytes(block);
-        s1.content =
-                out -> {
-                    for (int n = 0; n < 40; n++) {
-                        out.write(block);
-                    }
-                };
+        s1.content = out -> {
+            for (int n = 0; n < 40; n++) {
+                out.write(block);
+            }
+        };
         var received = new CRC32();
-        streamed(client)
-                .writeTo(new CheckedOutputStream(OutputStream.nullOutputStream(), received));
+        streamed(client).writeTo(new CheckedOutputStream(OutputStream.nullOutputStream(), received));
         var sent = new CRC32();
         s1.content.writeTo(new CheckedOutputStream(OutputStream.nullOutputStream(), sent));
         assertThat(received.getValue()).isEqualTo(sent.getValue());
 
-        s1.content =
-                out -> {
-                    out.write(block);
-                    throw new IOException("its state is too old");
-                };
+        s1.content = out -> {
+            out.write(block);
+            throw new IOException("its state is too old");
+        };
         StreamingBody failing = streamed(client);
         assertThatThrownBy(() -> failing.writeTo(OutputStream.nullOutputStream()))
                 .hasMessageContaining("its state is too old");
@@ -359,10 +348,7 @@ class RpcClientTest {
         assertThat(respondingServer(response)).isEqualTo("s1");
     }
 
-    /**
-     * The write may have been applied before the server died, so the retry must be identifiable as
-     * a duplicate.
-     */
+    /** The write may have been applied before the server died, so the retry must be identifiable as a duplicate. */
     @Test
     void retriesWriteWithSameIdWhenServerDies() throws Exception {
         var s1 = new FakeServer("s1");
@@ -374,9 +360,8 @@ class RpcClientTest {
         // that times out would cause an additional attempt.
         gossip.peers.removeIf(peer -> peer.name().equals("s2"));
         RpcClient client = client();
-        await().until(() ->
-                client.leaderAddress().equals(Optional.of(s1.address))
-                        && client.peers().contains(s1.address));
+        await().until(() -> client.leaderAddress().equals(Optional.of(s1.address))
+                && client.peers().contains(s1.address));
         assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
         assertThat(s1.ids).hasSize(1).doesNotContainNull();
         assertThat(s2.ids).containsExactly(s1.ids.getFirst().asRetry());
@@ -385,10 +370,7 @@ class RpcClientTest {
         assertThat(s2.ids.get(1).oldest()).isEqualTo(2);
     }
 
-    /**
-     * Starts a server that accepts connections and requests but never responds, like a frozen
-     * process.
-     */
+    /** Starts a server that accepts connections and requests but never responds, like a frozen process. */
     private String frozen(String name) throws IOException {
         return frozen(name, request -> {});
     }
@@ -396,17 +378,16 @@ class RpcClientTest {
     private String frozen(String name, PeerConnection.Handler requests) throws IOException {
         var transport = new Transport(() -> "", null);
         opened.add(transport);
-        transport.serve(
-                new Protocol(
-                        RpcProtocols.LAN,
-                        name,
-                        requests,
-                        1 << 20,
-                        1 << 20,
-                        Thread.ofVirtual().factory(),
-                        Role.CLIENT,
-                        true,
-                        0));
+        transport.serve(new Protocol(
+                RpcProtocols.LAN,
+                name,
+                requests,
+                1 << 20,
+                1 << 20,
+                Thread.ofVirtual().factory(),
+                Role.CLIENT,
+                true,
+                0));
         int port = transport.listen(new InetSocketAddress("127.0.0.1", 0)).getPort();
         gossip.put(name, port, MembershipView.State.ALIVE);
         return "127.0.0.1:" + port;

@@ -13,9 +13,7 @@ import registry.rpc.ServerRequest;
 import registry.server.acl.AclEndpoint;
 import registry.server.catalog.CatalogEndpoint;
 
-/**
- * A fake datacenter that has a single service. Tests set the service's instances as a JSON string.
- */
+/** A fake datacenter that has a single service. Tests set the service's instances as a JSON string. */
 final class Site implements ServerClient {
     final Map<String, Site> others = new LinkedHashMap<>();
     String instances = "[]";
@@ -72,9 +70,7 @@ final class Site implements ServerClient {
         pendingCount++;
         int permissions = permissionChanges;
         try {
-            while (!unreachable
-                    && permissions == permissionChanges
-                    && request.minIndex() >= index) {
+            while (!unreachable && permissions == permissionChanges && request.minIndex() >= index) {
                 do {
                     wait();
                 } while (onlyHealthChanged && request.route() == CatalogEndpoint.SERVICE);
@@ -88,14 +84,12 @@ final class Site implements ServerClient {
         boolean passingOnly = unfiltered.isEmpty() || request.params().containsKey("passing");
         String listed = passingOnly ? instances : unfiltered;
         String body = request.route() == AclEndpoint.GRANT ? grant : listed;
-        return ApiResponse.json(body.getBytes(UTF_8))
-                .with(new ApiResponse.QueryMeta(true, index, true, 0));
+        return ApiResponse.json(body.getBytes(UTF_8)).with(new ApiResponse.QueryMeta(true, index, true, 0));
     }
 
     @Override
     public ServerClient in(String datacenter) {
-        return Optional.ofNullable(others.get(datacenter))
-                .orElseThrow(ApiException::noPathToDatacenter);
+        return Optional.ofNullable(others.get(datacenter)).orElseThrow(ApiException::noPathToDatacenter);
     }
 
     @Override

@@ -72,9 +72,9 @@ class WanDirectoryTest {
     }
 
     /**
-     * Reserves a port until the test ends, so that a concurrent test cannot be assigned the port
-     * while its server is stopped. The reserving socket does not listen, so connections are refused
-     * and a server can still bind the port with {@code SO_REUSEADDR}.
+     * Reserves a port until the test ends, so that a concurrent test cannot be assigned the port while its server is
+     * stopped. The reserving socket does not listen, so connections are refused and a server can still bind the port
+     * with {@code SO_REUSEADDR}.
      */
     private int reservePort() throws IOException {
         Socket socket = closeLater(new Socket());
@@ -91,8 +91,8 @@ class WanDirectoryTest {
     }
 
     /**
-     * A fake leader of one datacenter. It responds to non-blocking reads with the name of its
-     * datacenter, keeps blocking queries pending, and records the request IDs of writes.
+     * A fake leader of one datacenter. It responds to non-blocking reads with the name of its datacenter, keeps
+     * blocking queries pending, and records the request IDs of writes.
      */
     private final class Site implements ServerClient, AutoCloseable {
         final String datacenter;
@@ -112,14 +112,7 @@ class WanDirectoryTest {
         Site(String datacenter, int port, Datacenters others) throws IOException {
             this.datacenter = datacenter;
             at = transport.listen(new InetSocketAddress("127.0.0.1", port));
-            rpc =
-                    new LeaderForwarder(
-                            this,
-                            transport,
-                            datacenter + "-s1",
-                            address(),
-                            others,
-                            ServerRoutes::find);
+            rpc = new LeaderForwarder(this, transport, datacenter + "-s1", address(), others, ServerRoutes::find);
             transport.serve(rpc.service(() -> false));
             transport.serve(rpc.wanService(datacenter, this::self, () -> false));
             closeLater(this);
@@ -177,8 +170,7 @@ class WanDirectoryTest {
     private WanDirectory directoryWith(String... entries) throws ConfigException {
         String servers = new String(Json.write(entries), UTF_8);
         String settings = "\"retry_interval_wan\": \"1s\", \"retry_join_wan\": %s";
-        var directory =
-                closeLater(new WanDirectory(config(settings.formatted(servers)), null, keys));
+        var directory = closeLater(new WanDirectory(config(settings.formatted(servers)), null, keys));
         directory.start();
         return directory;
     }
@@ -193,23 +185,13 @@ class WanDirectoryTest {
     private RpcClient clientOf(Site site) {
         Transport transport = closeLater(new Transport(() -> site.datacenter(), null));
         var none = new TreeMap<String, String>();
-        MembershipView members =
-                new EmptyMembership() {
-                    @Override
-                    public List<Peer> all() {
-                        int port = site.at.getPort();
-                        return List.of(
-                                new Peer(
-                                        "",
-                                        "s1",
-                                        "127.0.0.1",
-                                        true,
-                                        port,
-                                        State.ALIVE,
-                                        none,
-                                        none));
-                    }
-                };
+        MembershipView members = new EmptyMembership() {
+            @Override
+            public List<Peer> all() {
+                int port = site.at.getPort();
+                return List.of(new Peer("", "s1", "127.0.0.1", true, port, State.ALIVE, none, none));
+            }
+        };
         RpcClient client = closeLater(new RpcClient(members, transport, "c1"));
         await().until(() -> client.leaderAddress().isPresent());
         return client;
@@ -229,7 +211,8 @@ class WanDirectoryTest {
 
         assertThat(read(client.in("dc2"))).isEqualTo("dc2");
         assertThat(read(client)).isEqualTo("dc1");
-        assertThat(client.in("dc2").write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
+        assertThat(client.in("dc2").write(CatalogEndpoint.DEREGISTER, "").found())
+                .isTrue();
         assertThat(local.writes).isEmpty();
         // The write keeps the client's request ID, so it is deduplicated regardless of which
         // server forwards it.
@@ -268,13 +251,11 @@ class WanDirectoryTest {
             Site replaced = voters.remove(i < 3 ? 0 : random.nextInt(3));
             Site added = addVoter(voters);
             replaced.close();
-            await().until(() ->
-                    ((RemoteDatacenterClient) datacenters.in("dc2")).isResponsive(added.address()));
+            await().until(() -> ((RemoteDatacenterClient) datacenters.in("dc2")).isResponsive(added.address()));
         }
         assertThat(read(datacenters.in("dc2"))).isEqualTo("dc2");
         await().until(() -> datacenters.members().size() == 4 && aliveCount(datacenters) == 3);
-        await().until(() ->
-                datacenters.warning().orElse("").contains("from " + configured.address() + ";"));
+        await().until(() -> datacenters.warning().orElse("").contains("from " + configured.address() + ";"));
 
         new Site("dc2", configured.at.getPort(), Datacenters.NONE);
         await().until(() -> datacenters.warning().isEmpty());
@@ -283,16 +264,13 @@ class WanDirectoryTest {
     @Test
     void entryIsProblemOnlyIfNoneOfItsAddressesResponds() throws Exception {
         var remote = new Site("dc2", reservePort(), Datacenters.NONE);
-        String settings =
-                """
+        String settings = """
                 "retry_interval_wan": "1s", "retry_join_wan": [
                   "exec=sleep 600", "exec=false", "exec=echo %s 127.0.0.1:%d", "exec=printf 127.0.0.1:%<d"]
-                """
-                        .formatted(remote.address(), reservePort());
+                """.formatted(remote.address(), reservePort());
         var datacenters = closeLater(new WanDirectory(config(settings), null, keys));
         datacenters.start();
-        await().until(() ->
-                datacenters.warning().orElse("").contains("from exec=false, exec=printf"));
+        await().until(() -> datacenters.warning().orElse("").contains("from exec=false, exec=printf"));
         await().until(() -> datacenters.names().contains("dc2"));
         assertThat(read(datacenters.in("dc2"))).isEqualTo("dc2");
 
@@ -304,8 +282,7 @@ class WanDirectoryTest {
     void localServerDoesNotHideThatTheRestOfItsEntryIsUnreachable() throws Exception {
         String local = new Site("dc1", 0, Datacenters.NONE).address();
         int remotePort = reservePort();
-        WanDirectory datacenters =
-                directoryWith(local, "exec=echo %s 127.0.0.1:%d".formatted(local, remotePort));
+        WanDirectory datacenters = directoryWith(local, "exec=echo %s 127.0.0.1:%d".formatted(local, remotePort));
         awaitUnresponsive(datacenters, "exec=echo");
 
         var remote = new Site("dc2", remotePort, Datacenters.NONE);
@@ -319,11 +296,10 @@ class WanDirectoryTest {
     void reportsLostDatacenterButNotLocalClientAgentsWhileAnotherEntryWorks() throws Exception {
         String local = new Site("dc1", 0, Datacenters.NONE).address();
         var lost = new Site("dc2", reservePort(), Datacenters.NONE);
-        WanDirectory datacenters =
-                directoryWith(
-                        "exec=echo %s %s".formatted(local, lost.address()),
-                        "exec=env echo %s 127.0.0.1:%d".formatted(local, reservePort()),
-                        new Site("dc3", 0, Datacenters.NONE).address());
+        WanDirectory datacenters = directoryWith(
+                "exec=echo %s %s".formatted(local, lost.address()),
+                "exec=env echo %s 127.0.0.1:%d".formatted(local, reservePort()),
+                new Site("dc3", 0, Datacenters.NONE).address());
         await().until(() -> aliveCount(datacenters) == 2);
 
         lost.close();
@@ -332,21 +308,17 @@ class WanDirectoryTest {
     }
 
     private static void awaitUnresponsive(WanDirectory datacenters, String entries) {
-        await().untilAsserted(() ->
-                assertThat(datacenters.warning().orElse("")).contains("from " + entries + ";"));
+        await().untilAsserted(() -> assertThat(datacenters.warning().orElse("")).contains("from " + entries + ";"));
     }
 
     @Test
-    void forgetsReplacedAddressWhileAnotherEntryDoesNotResolve(@TempDir Path directory)
-            throws Exception {
+    void forgetsReplacedAddressWhileAnotherEntryDoesNotResolve(@TempDir Path directory) throws Exception {
         Path list = directory.resolve("addresses");
         Files.writeString(list, new Site("dc2", 0, Datacenters.NONE).address());
-        String settings =
-                """
+        String settings = """
                 "retry_interval_wan": "1s", "retry_join_wan": ["127.0.0.1:unknown", "exec=cat %s"]
                 """;
-        var datacenters =
-                closeLater(new WanDirectory(config(settings.formatted(list)), null, keys));
+        var datacenters = closeLater(new WanDirectory(config(settings.formatted(list)), null, keys));
         datacenters.start();
         await().until(datacenters::names, List.of("dc2")::equals);
 
@@ -356,14 +328,17 @@ class WanDirectoryTest {
 
     private Site addVoter(List<Site> voters) throws IOException {
         voters.add(new Site("dc2", reservePort(), Datacenters.NONE));
-        voters.forEach(each ->
-                each.otherVoters =
-                        voters.stream().filter(other -> other != each).map(Site::address).toList());
+        voters.forEach(each -> each.otherVoters = voters.stream()
+                .filter(other -> other != each)
+                .map(Site::address)
+                .toList());
         return voters.getLast();
     }
 
     private static long aliveCount(WanDirectory datacenters) {
-        return datacenters.members().stream().filter(each -> each.status() == Member.ALIVE).count();
+        return datacenters.members().stream()
+                .filter(each -> each.status() == Member.ALIVE)
+                .count();
     }
 
     @ParameterizedTest
@@ -376,12 +351,7 @@ class WanDirectoryTest {
         var otherDatacenter = new Site("dc3", 0, Datacenters.NONE);
         var remote = new Site("dc2", reservePort(), Datacenters.NONE);
         remote.otherVoters =
-                List.of(
-                        "",
-                        "a.invalid:1",
-                        "127.0.0.1:99999",
-                        withoutKey.address(),
-                        otherDatacenter.address());
+                List.of("", "a.invalid:1", "127.0.0.1:99999", withoutKey.address(), otherDatacenter.address());
         WanDirectory datacenters = directoryOf(remote);
         await().until(() -> aliveCount(datacenters) > 0);
         var client = (RemoteDatacenterClient) datacenters.in("dc2");
@@ -406,24 +376,17 @@ class WanDirectoryTest {
         "server.dc2.other,  dc2, true,  false"
     })
     void discoversOnlyDatacenterThatCertificateCovers(
-            String name,
-            String announced,
-            boolean verifiesHostname,
-            boolean isAccepted,
-            @TempDir Path directory)
+            String name, String announced, boolean verifiesHostname, boolean isAccepted, @TempDir Path directory)
             throws Exception {
         var openSsl = new OpenSsl(directory);
         openSsl.issue("ca", "ca", "/CN=Root", OpenSsl.CA);
         openSsl.issue("peer", "ca", "/CN=Peer", "subjectAltName=DNS:" + name);
         int port = reservePort();
-        AgentConfig config =
-                config(
-                        """
+        AgentConfig config = config("""
                         "ca_file": "%s/ca.pem", "cert_file": "%<s/peer.pem", "key_file": "%<s/peer.key",
                         "verify_outgoing": true, "verify_server_hostname": %b,
                         "retry_interval_wan": "1h", "retry_join_wan": ["127.0.0.1:%d"]
-                        """
-                                .formatted(directory, verifiesHostname, port));
+                        """.formatted(directory, verifiesHostname, port));
         siteTls = new TransportTls(config.rpcTls());
         var remote = new Site(announced, port, Datacenters.NONE);
         var datacenters = closeLater(new WanDirectory(config, siteTls, keys));
@@ -431,9 +394,8 @@ class WanDirectoryTest {
 
         if (!isAccepted) {
             String cause = "is not valid for server.%s.consul".formatted(announced);
-            await().until(() ->
-                    datacenters.discoveryError() == null
-                            || datacenters.warning().orElse("").contains(cause));
+            await().until(() -> datacenters.discoveryError() == null
+                    || datacenters.warning().orElse("").contains(cause));
             assertThat(datacenters.names()).isEmpty();
             assertThatThrownBy(() -> datacenters.in(announced)).hasMessageContaining(cause);
 
@@ -467,18 +429,15 @@ class WanDirectoryTest {
         WanDirectory datacenters = directoryOf(remote);
         await().until(() -> aliveCount(datacenters) == 1);
         ServerClient withoutRetries = request -> datacenters.in("dc2").call(request, 0);
-        Future<ApiResponse> pending =
-                HeldReads.startRead(withoutRetries, READ.waiting(5, Duration.ofMinutes(5)));
+        Future<ApiResponse> pending = HeldReads.startRead(withoutRetries, READ.waiting(5, Duration.ofMinutes(5)));
         await().until(() -> remote.held.size() == 1);
 
         remote.hasQuorum = false;
         assertThatThrownBy(() -> read(withoutRetries)).hasMessage("No cluster leader");
 
         remote.close();
-        assertThatThrownBy(pending::get)
-                .hasRootCauseMessage("the server at %s is not responding", remote.address());
-        assertThatThrownBy(() -> read(withoutRetries))
-                .hasMessageStartingWith("Remote DC has no server");
+        assertThatThrownBy(pending::get).hasRootCauseMessage("the server at %s is not responding", remote.address());
+        assertThatThrownBy(() -> read(withoutRetries)).hasMessageStartingWith("Remote DC has no server");
     }
 
     @Test
@@ -494,8 +453,7 @@ class WanDirectoryTest {
                 .hasMessageStartingWith("Remote DC has no server currently reachable: dc2");
         assertThatThrownBy(() -> servers.write(CatalogEndpoint.DEREGISTER, ""))
                 .isInstanceOfSatisfying(
-                        ApiException.class,
-                        e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.UNREACHABLE));
+                        ApiException.class, e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.UNREACHABLE));
         assertThat(datacenters.names()).containsExactly("dc2");
         assertThat(datacenters.members().getFirst().status()).isEqualTo(Member.FAILED);
 
@@ -504,8 +462,8 @@ class WanDirectoryTest {
     }
 
     /**
-     * Until all datacenters have been discovered, a query with {@code dc=any} must fail instead of
-     * returning an empty result. An undiscovered datacenter may have instances of the service.
+     * Until all datacenters have been discovered, a query with {@code dc=any} must fail instead of returning an empty
+     * result. An undiscovered datacenter may have instances of the service.
      */
     @Test
     void reportsUndiscoveredDatacenterAsMissing() throws Exception {
@@ -519,7 +477,8 @@ class WanDirectoryTest {
 
         new Site("dc2", offline.at.getPort(), Datacenters.NONE);
         await().until(() -> datacenters.discoveryError() == null);
-        assertThat(new DatacenterFailoverClient(client).in("any").call(web).found()).isTrue();
+        assertThat(new DatacenterFailoverClient(client).in("any").call(web).found())
+                .isTrue();
     }
 
     @Test
@@ -535,8 +494,8 @@ class WanDirectoryTest {
     }
 
     /**
-     * The datacenter at an address can change, for example when the address is reassigned to
-     * another host or a misconfigured datacenter name is corrected.
+     * The datacenter at an address can change, for example when the address is reassigned to another host or a
+     * misconfigured datacenter name is corrected.
      */
     @Test
     void rediscoversServerThatChangesDatacenter() throws Exception {

@@ -11,7 +11,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 final class AgentTokensTest {
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     @Test
     void persistsHttpTokenInOwnerOnlyFile() throws IOException {
@@ -51,9 +52,7 @@ final class AgentTokensTest {
 
     @Test
     void readsConsulTokenFile() throws IOException {
-        Files.writeString(
-                dir.resolve("acl-tokens.json"),
-                "{\"agent\":\"a\",\"agent_master\":\"m\",\"default\":\"\"}");
+        Files.writeString(dir.resolve("acl-tokens.json"), "{\"agent\":\"a\",\"agent_master\":\"m\",\"default\":\"\"}");
 
         var tokens = new AgentTokens(dir, persisted(Map.of(AgentTokenType.DEFAULT, "d")));
 

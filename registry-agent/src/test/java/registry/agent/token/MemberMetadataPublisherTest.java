@@ -27,8 +27,7 @@ class MemberMetadataPublisherTest {
     void nodeIndexIsZeroAtStartupAndAfterMovingToAnotherCluster(boolean isServer) {
         var view = new RecordingView();
         var publisher = new MemberMetadataPublisher(view, "secret");
-        Consumer<SortedMap<String, String>> publish =
-                isServer ? publisher::publish : publisher::announce;
+        Consumer<SortedMap<String, String>> publish = isServer ? publisher::publish : publisher::announce;
         publish.accept(new TreeMap<>());
         assertThat(view.published).containsEntry(NODE_INDEX, "0");
 
@@ -69,14 +68,10 @@ class MemberMetadataPublisherTest {
 
         failures.put("a", "x");
         publisher.announce("p:", failures);
-        assertThat(view.published)
-                .containsKeys("p:b", "p:c", "p:d", "p:e")
-                .doesNotContainKey("p:a");
+        assertThat(view.published).containsKeys("p:b", "p:c", "p:d", "p:e").doesNotContainKey("p:a");
 
         failures.remove("b");
         publisher.announce("p:", failures);
-        assertThat(view.published)
-                .containsKeys("p:a", "p:c", "p:d", "p:e")
-                .doesNotContainKey("p:b");
+        assertThat(view.published).containsKeys("p:a", "p:c", "p:d", "p:e").doesNotContainKey("p:b");
     }
 }

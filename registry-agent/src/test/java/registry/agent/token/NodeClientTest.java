@@ -24,18 +24,18 @@ final class NodeClientTest {
     private static final String SERVICES = "service_prefix \"\" { policy = \"read\" }\n";
 
     /** The rules of each token, by secret. */
-    private static final Map<String, String> RULES =
-            Map.of(
-                    "node",
-                    NODE.formatted("write") + SERVICES,
-                    "node-only",
-                    NODE.formatted("write"),
-                    "dns",
-                    NODE.formatted("read") + SERVICES,
-                    "none",
-                    "");
+    private static final Map<String, String> RULES = Map.of(
+            "node",
+            NODE.formatted("write") + SERVICES,
+            "node-only",
+            NODE.formatted("write"),
+            "dns",
+            NODE.formatted("read") + SERVICES,
+            "none",
+            "");
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     @ParameterizedTest
     @CsvSource({
@@ -53,18 +53,16 @@ final class NodeClientTest {
         "'',   deleted,   none, deleted,   deleted"
     })
     void usesAgentTokenThenDefaultTokenThenIdentity(
-            String agent, String fallback, String identity, String reads, String writes)
-            throws Exception {
+            String agent, String fallback, String identity, String reads, String writes) throws Exception {
         var secrets = Map.of(AgentTokenType.AGENT, agent, AgentTokenType.DEFAULT, fallback);
         var tokens = new AgentTokens(dir, new AgentTokens.Config(secrets, false));
         for (DefaultPolicy policy : List.of(DefaultPolicy.DENY, DefaultPolicy.WARN)) {
-            ServerClient servers =
-                    request -> {
-                        boolean isIdentity = request.token().equals(tokens.nodeSecret());
-                        return request.route() == AclEndpoint.GRANT
-                                ? resolve(isIdentity ? identity : request.token(), policy)
-                                : ApiResponse.text(200, isIdentity ? "identity" : request.token());
-                    };
+            ServerClient servers = request -> {
+                boolean isIdentity = request.token().equals(tokens.nodeSecret());
+                return request.route() == AclEndpoint.GRANT
+                        ? resolve(isIdentity ? identity : request.token(), policy)
+                        : ApiResponse.text(200, isIdentity ? "identity" : request.token());
+            };
             var client = new NodeClient(servers, tokens, "n1");
             var read = ServerRequest.of(CatalogEndpoint.NODE_SERVICES, "n1");
             var write = ServerRequest.of(CatalogEndpoint.DEREGISTER);

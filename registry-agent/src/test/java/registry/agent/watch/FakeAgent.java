@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.concurrent.Executors;
 
 /**
- * A fake agent that serves one response for all paths. A query with the current index blocks until
- * the index or the body changes.
+ * A fake agent that serves one response for all paths. A query with the current index blocks until the index or the
+ * body changes.
  */
 final class FakeAgent implements AutoCloseable {
     private final HttpServer server;

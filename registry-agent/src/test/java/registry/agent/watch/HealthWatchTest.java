@@ -40,9 +40,7 @@ import registry.api.json.Json;
 import registry.common.task.SleeplessClock;
 import registry.common.task.VirtualClock;
 
-/**
- * Tests delivery and message texts. {@code NotificationSimulationTest} tests when messages are due.
- */
+/** Tests delivery and message texts. {@code NotificationSimulationTest} tests when messages are due. */
 class HealthWatchTest {
     private final VirtualClock clock = new VirtualClock();
     private final List<JsonNode> deliveries = new ArrayList<>();
@@ -57,8 +55,7 @@ class HealthWatchTest {
         @Override
         public Optional<ServiceState> service(String name) {
             fault.run();
-            var state =
-                    new ServiceState(name, State.HEALTHY, "", "", null, 1, 1, List.of(), List.of());
+            var state = new ServiceState(name, State.HEALTHY, "", "", null, 1, 1, List.of(), List.of());
             return Optional.of(state).filter(_ -> isRegistered);
         }
 
@@ -80,47 +77,34 @@ class HealthWatchTest {
 
     private void runTimeline(int seconds, Supplier<List<Problem>> problems) {
         Instant end = clock.now().plusSeconds(seconds);
-        HealthWatch.Source source =
-                () -> {
-                    fault.run();
-                    if (!isReadable) {
-                        throw new IOException("no server is responding");
-                    }
-                    return new HealthSummary(
-                            State.HEALTHY,
-                            "Cluster is healthy",
-                            true,
-                            true,
-                            0,
-                            null,
-                            problems.get(),
-                            List.of(),
-                            List.of());
-                };
-        WatchHandler handler =
-                (_, payload) -> {
-                    fault.run();
-                    if (handlerFails.getAsBoolean()) {
-                        throw new IOException("exit status 1");
-                    }
-                    return deliveries.add(payload);
-                };
-        SleeplessClock.Sleeper sleeper =
-                delay -> {
-                    clock.advance(delay);
-                    if (clock.now().isAfter(end)) {
-                        throw new InterruptedException();
-                    }
-                };
-        var watch =
-                new HealthWatch(
-                        new HealthWatch.Target("dc1", source, new FakeInventory()),
-                        Duration.ofMinutes(5),
-                        handler,
-                        (_, _) -> {},
-                        new SleeplessClock(clock, sleeper));
-        assertThatThrownBy(() -> watch.run(saved, this::save))
-                .isInstanceOf(InterruptedException.class);
+        HealthWatch.Source source = () -> {
+            fault.run();
+            if (!isReadable) {
+                throw new IOException("no server is responding");
+            }
+            return new HealthSummary(
+                    State.HEALTHY, "Cluster is healthy", true, true, 0, null, problems.get(), List.of(), List.of());
+        };
+        WatchHandler handler = (_, payload) -> {
+            fault.run();
+            if (handlerFails.getAsBoolean()) {
+                throw new IOException("exit status 1");
+            }
+            return deliveries.add(payload);
+        };
+        SleeplessClock.Sleeper sleeper = delay -> {
+            clock.advance(delay);
+            if (clock.now().isAfter(end)) {
+                throw new InterruptedException();
+            }
+        };
+        var watch = new HealthWatch(
+                new HealthWatch.Target("dc1", source, new FakeInventory()),
+                Duration.ofMinutes(5),
+                handler,
+                (_, _) -> {},
+                new SleeplessClock(clock, sleeper));
+        assertThatThrownBy(() -> watch.run(saved, this::save)).isInstanceOf(InterruptedException.class);
     }
 
     private void save(String state) {
@@ -212,20 +196,16 @@ class HealthWatchTest {
     @Test
     void survivesUnexpectedExceptionsAndUnreadableState() {
         var random = new Random(1);
-        fault =
-                () -> {
-                    if (random.nextInt(25) == 0) {
-                        throw new IllegalStateException("bug");
-                    }
-                };
+        fault = () -> {
+            if (random.nextInt(25) == 0) {
+                throw new IllegalStateException("bug");
+            }
+        };
         saved = "[{\"Announced\": 7";
         Instant start = clock.now();
         runTimeline(
                 4000,
-                () ->
-                        Duration.between(start, clock.now()).toSeconds() % 200 < 60
-                                ? List.of(down("web"))
-                                : List.of());
+                () -> Duration.between(start, clock.now()).toSeconds() % 200 < 60 ? List.of(down("web")) : List.of());
 
         assertThat(texts()).filteredOn(text -> text.contains("[DOWN] web")).hasSize(20);
         assertThat(texts()).filteredOn(text -> text.contains("[RESOLVED] web")).hasSize(20);
@@ -233,15 +213,13 @@ class HealthWatchTest {
 
     @Test
     void reportsProblemOfNewerServerWithItsSeverity() {
-        String json =
-                """
+        String json = """
                 {"ID":"x","Kind":"fire","Subject":"rack","State":"melting","Title":"r1 is on fire","Detail":"SECRET",
                  "Symptoms":[{"Subject":"rack","Name":"r1","Outage":true,"Timing":"soon"}]}
                 """;
         run(60, Json.read(json.getBytes(UTF_8), Problem.class));
         run(60);
-        assertThat(texts())
-                .containsExactly("[DOWN] r1 is on fire (dc1)", "[RESOLVED] r1 is on fire (dc1)");
+        assertThat(texts()).containsExactly("[DOWN] r1 is on fire (dc1)", "[RESOLVED] r1 is on fire (dc1)");
     }
 
     @Test
@@ -255,8 +233,7 @@ class HealthWatchTest {
 
     @Test
     void reportsCrashLoopOfOneInstanceOnce() {
-        Problem risk =
-                Problem.of(Kind.CHECKS_FAILING, State.DEGRADED, "web", "web is degraded", "");
+        Problem risk = Problem.of(Kind.CHECKS_FAILING, State.DEGRADED, "web", "web is degraded", "");
         runTimeline(3600, () -> clock.now().getEpochSecond() % 60 < 10 ? List.of() : List.of(risk));
         assertThat(texts()).containsExactly("[DEGRADED] web is degraded (dc1)");
     }
@@ -279,10 +256,7 @@ class HealthWatchTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     Get "http://h/?timeout=SECRET": dial tcp h:80: connect: connection refused | connection refused
                     Get "http://h/?timeout=SECRET": dial tcp: lookup h: no such host | host name not found
                     HTTP GET http://h/SECRET: 503 SECRET Output: connection refused | HTTP 503
@@ -291,38 +265,31 @@ class HealthWatchTest {
                     SECRET | check "ping" failed
                     """)
     void namesCauseWithoutOutput(String output, String cause) {
-        run(
-                20,
-                down("web").withCauses(check("ping", output)),
-                down(Kind.HAPROXY_ERROR, "lb", output));
+        run(20, down("web").withCauses(check("ping", output)), down(Kind.HAPROXY_ERROR, "lb", output));
         assertThat(texts().getFirst()).endsWith("On n1: " + cause);
         assertThat(deliveries.toString()).doesNotContain("SECRET");
     }
 
     @Test
     void namesCannotInjectMarkupMentionsOrLines() {
-        List<String> attacks =
-                List.of(
-                        "<!channel>",
-                        "@here",
-                        "&lt;",
-                        "[a](b)",
-                        "https://a.example",
-                        " www.a.example",
-                        "*a*",
-                        " _a_ ",
-                        "`a`",
-                        "~a~",
-                        "\n[RESOLVED]",
-                        "\r",
-                        "\u202e");
+        List<String> attacks = List.of(
+                "<!channel>",
+                "@here",
+                "&lt;",
+                "[a](b)",
+                "https://a.example",
+                " www.a.example",
+                "*a*",
+                " _a_ ",
+                "`a`",
+                "~a~",
+                "\n[RESOLVED]",
+                "\r",
+                "\u202e");
         var random = new Random(1);
         for (int i = 0; i < 100; i++) {
             String name =
-                    i
-                            + random.ints(4, 0, attacks.size())
-                                    .mapToObj(attacks::get)
-                                    .collect(Collectors.joining());
+                    i + random.ints(4, 0, attacks.size()).mapToObj(attacks::get).collect(Collectors.joining());
             saved = "[]";
             run(
                     12,
@@ -346,8 +313,7 @@ class HealthWatchTest {
     @CsvSource({"0s, true", "90s, true", "-1s, false", "5, false", "soon, false"})
     void validatesRiskDelay(String delay, boolean isValid) {
         var watch =
-                new WatchDefinition(
-                        "health", Json.mapper().createObjectNode().put("risk_delay", delay));
+                new WatchDefinition("health", Json.mapper().createObjectNode().put("risk_delay", delay));
         assertThat(watch.validate().isEmpty()).isEqualTo(isValid);
     }
 
@@ -356,8 +322,7 @@ class HealthWatchTest {
         run(
                 60,
                 IntStream.range(0, 25)
-                        .mapToObj(i ->
-                                down(Kind.CHECKS_FAILING, "s" + i, "\uD83D\uDD25".repeat(5000)))
+                        .mapToObj(i -> down(Kind.CHECKS_FAILING, "s" + i, "\uD83D\uDD25".repeat(5000)))
                         .toArray(Problem[]::new));
         assertThat(texts())
                 .hasSize(3)

@@ -61,25 +61,22 @@ class WatchLoopTest {
 
     private void run(String json, WatchState state) {
         var client = RegistryClient.shortLived(agent.uri(), Map.of(), ClientTls.DEFAULT);
-        var loop =
-                new WatchLoop(
-                        watch(json),
-                        client,
-                        (index, result) -> handled.add(index + " " + result),
-                        state,
-                        (e, retry) -> {},
-                        new SleeplessClock(new VirtualClock(), delays::add));
-        thread =
-                Thread.ofVirtual()
-                        .start(() -> {
-                            try {
-                                loop.run();
-                            } catch (IOException e) {
-                                handled.add("ended: " + e.getMessage());
-                            } catch (InterruptedException e) {
-                                Thread.currentThread().interrupt();
-                            }
-                        });
+        var loop = new WatchLoop(
+                watch(json),
+                client,
+                (index, result) -> handled.add(index + " " + result),
+                state,
+                (e, retry) -> {},
+                new SleeplessClock(new VirtualClock(), delays::add));
+        thread = Thread.ofVirtual().start(() -> {
+            try {
+                loop.run();
+            } catch (IOException e) {
+                handled.add("ended: " + e.getMessage());
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        });
     }
 
     private String next() throws InterruptedException {
@@ -115,13 +112,10 @@ class WatchLoopTest {
         assertThat(next()).isEqualTo("3 {\"web\":[]}");
         agent.set(4, 200, "{\"web\":[\"a\"]}");
         assertThat(next()).isEqualTo("4 {\"web\":[\"a\"]}");
-        assertThat(agent.requests())
-                .startsWith("/v1/catalog/services", "/v1/catalog/services?wait=300s&index=3");
+        assertThat(agent.requests()).startsWith("/v1/catalog/services", "/v1/catalog/services?wait=300s&index=3");
     }
 
-    /**
-     * Such a result follows a change of the token's permissions or of the agent's default token.
-     */
+    /** Such a result follows a change of the token's permissions or of the agent's default token. */
     @Test
     void handlesChangedResultWithSameIndex() throws InterruptedException {
         agent.set(3, 200, "{\"web\":[]}");
@@ -279,15 +273,14 @@ class WatchLoopTest {
 
     @Test
     void stopsWhenHandlerThrows() throws Exception {
-        var loop =
-                new WatchLoop(
-                        watch("{\"type\": \"services\"}"),
-                        false,
-                        RegistryClient.shortLived(agent.uri(), Map.of(), ClientTls.DEFAULT),
-                        (index, result) -> {
-                            throw new IOException("enough");
-                        },
-                        (e, retry) -> {});
+        var loop = new WatchLoop(
+                watch("{\"type\": \"services\"}"),
+                false,
+                RegistryClient.shortLived(agent.uri(), Map.of(), ClientTls.DEFAULT),
+                (index, result) -> {
+                    throw new IOException("enough");
+                },
+                (e, retry) -> {});
         assertThatThrownBy(loop::run).hasMessage("enough");
     }
 }

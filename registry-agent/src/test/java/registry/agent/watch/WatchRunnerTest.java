@@ -29,30 +29,31 @@ import registry.api.json.Json;
 import registry.common.tls.ClientTls;
 
 class WatchRunnerTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private FakeAgent agent;
     private WatchRunner watchRunner;
 
     private final Map<String, String> rows = new ConcurrentHashMap<>();
 
     /** An in-memory store. */
-    private final WatchStore store =
-            new WatchStore() {
-                @Override
-                public @Nullable String seen(String watch) {
-                    return rows.get(watch);
-                }
+    private final WatchStore store = new WatchStore() {
+        @Override
+        public @Nullable String seen(String watch) {
+            return rows.get(watch);
+        }
 
-                @Override
-                public void saveSeen(String watch, String seen) {
-                    rows.put(watch, seen);
-                }
+        @Override
+        public void saveSeen(String watch, String seen) {
+            rows.put(watch, seen);
+        }
 
-                @Override
-                public void keepWatches(Set<String> watches) {
-                    rows.keySet().retainAll(watches);
-                }
-            };
+        @Override
+        public void keepWatches(Set<String> watches) {
+            rows.keySet().retainAll(watches);
+        }
+    };
 
     @BeforeEach
     void start() throws IOException {
@@ -76,9 +77,8 @@ class WatchRunnerTest {
     }
 
     private WatchDefinition appending(String file) {
-        return watch(
-                "{\"type\": \"services\", \"args\": [\"/bin/sh\", \"-c\", \"{ echo $CONSUL_INDEX; cat; } >> %s\"]}"
-                        .formatted(directory.resolve(file)));
+        return watch("{\"type\": \"services\", \"args\": [\"/bin/sh\", \"-c\", \"{ echo $CONSUL_INDEX; cat; } >> %s\"]}"
+                .formatted(directory.resolve(file)));
     }
 
     private String text(String file) throws IOException {
@@ -92,17 +92,13 @@ class WatchRunnerTest {
         watchRunner.reload(List.of(appending("a")));
         await().untilAsserted(() -> assertThat(text("a")).isEqualTo("3\n{\"web\":[]}\n"));
         agent.set(4, 200, "{\"db\": []}");
-        await().untilAsserted(
-                        () -> assertThat(text("a")).isEqualTo("3\n{\"web\":[]}\n4\n{\"db\":[]}\n"));
+        await().untilAsserted(() -> assertThat(text("a")).isEqualTo("3\n{\"web\":[]}\n4\n{\"db\":[]}\n"));
     }
 
     @Test
     void runsLegacyHandlerInShell() {
-        watchRunner.reload(
-                List.of(
-                        watch(
-                                "{\"type\": \"services\", \"handler\": \"cat > %s; exit 1\"}"
-                                        .formatted(directory.resolve("h")))));
+        watchRunner.reload(List.of(watch(
+                "{\"type\": \"services\", \"handler\": \"cat > %s; exit 1\"}".formatted(directory.resolve("h")))));
         await().untilAsserted(() -> assertThat(text("h")).isEqualTo("{}\n"));
         agent.set(4, 200, "{\"x\": []}");
         await().untilAsserted(() -> assertThat(text("h")).isEqualTo("{\"x\":[]}\n"));
@@ -111,13 +107,10 @@ class WatchRunnerTest {
     @Test
     void callsHttpHandler() {
         agent.set(3, 200, "{\"web\": []}");
-        watchRunner.reload(
-                List.of(
-                        watch(
-                                "{\"type\": \"services\", \"handler_type\": \"http\", \"http_handler_config\": {\"path\": \"%s/hook\", \"method\": \"PUT\", \"header\": {\"x\": [\"y\"]}}}"
-                                        .formatted(agent.uri()))));
-        await().untilAsserted(() ->
-                assertThat(agent.requests()).contains("/hook registry 3 {\"web\":[]}"));
+        watchRunner.reload(List.of(watch(
+                "{\"type\": \"services\", \"handler_type\": \"http\", \"http_handler_config\": {\"path\": \"%s/hook\", \"method\": \"PUT\", \"header\": {\"x\": [\"y\"]}}}"
+                        .formatted(agent.uri()))));
+        await().untilAsserted(() -> assertThat(agent.requests()).contains("/hook registry 3 {\"web\":[]}"));
     }
 
     @Test
@@ -135,12 +128,9 @@ class WatchRunnerTest {
     @ParameterizedTest
     @ValueSource(strings = {"keyprefix", "nodes"})
     void callsHandlerAtEveryStartAndStoresNothing(String type) throws IOException {
-        WatchDefinition definition =
-                watch(
-                        """
+        WatchDefinition definition = watch("""
                         {"type": "%s", "handler": "cat >> %s"}
-                        """
-                                .formatted(type, directory.resolve("calls")));
+                        """.formatted(type, directory.resolve("calls")));
         agent.set(3, 200, "[]");
 
         restartUntilBlocked(definition);
@@ -153,12 +143,9 @@ class WatchRunnerTest {
     // The handler of an event may itself restart the agent.
     @Test
     void repeatsNoEventAfterRestartEvenIfItsCallWasInterrupted() throws IOException {
-        WatchDefinition definition =
-                watch(
-                        """
+        WatchDefinition definition = watch("""
                         {"type": "event", "handler": "cat >> %s; sleep 600"}
-                        """
-                                .formatted(directory.resolve("calls")));
+                        """.formatted(directory.resolve("calls")));
         agent.set(1, 200, "[]");
         restartUntilBlocked(definition);
         agent.set(2, 200, "[{\"ID\":\"a\"}]");
@@ -195,10 +182,8 @@ class WatchRunnerTest {
 
     @Test
     void handlerFinishesAfterReloadAndOverlapsItsSuccessor() throws IOException {
-        watchRunner.reload(
-                List.of(
-                        script(
-                                "echo started >>old; until [ -e go ]; do sleep 0.05; done; seq 100000 && echo finished >>old")));
+        watchRunner.reload(List.of(
+                script("echo started >>old; until [ -e go ]; do sleep 0.05; done; seq 100000 && echo finished >>old")));
         awaitLine("old");
 
         watchRunner.reload(List.of(appending("new")));
@@ -216,10 +201,7 @@ class WatchRunnerTest {
     @ValueSource(booleans = {false, true})
     void closeLetsDescendantsOfHandlerCleanUp(boolean isWatchRemoved) throws IOException {
         agent.set(2, 200, "{\"web\": [\"%s\"]}".formatted("x".repeat(1 << 20)));
-        watchRunner.reload(
-                List.of(
-                        script(
-                                """
+        watchRunner.reload(List.of(script("""
                                 (trap 'sleep 0.1; echo a; sleep 0.1; echo b && echo >cleaned' TERM
                                  sh -c 'echo >started; exec sleep 600' & wait) &
                                 wait
@@ -238,8 +220,7 @@ class WatchRunnerTest {
     @ParameterizedTest
     @ValueSource(strings = {"INT", "TERM"})
     void handlerCanWriteAfterItsOutputRelayIsSignaled(String signal) throws Exception {
-        String script =
-                """
+        String script = """
                 set -e
                 seq 200000
                 for process in /proc/[0-9]*; do
@@ -247,8 +228,7 @@ class WatchRunnerTest {
                 done
                 kill -s %s $relay
                 seq 200000
-                """
-                        .formatted(signal);
+                """.formatted(signal);
         var handler = new ScriptWatchHandler(ScriptWatchHandler.inShell(script), _ -> {});
 
         assertThat(handler.handle(0, Json.mapper().nullNode())).isTrue();
@@ -257,14 +237,12 @@ class WatchRunnerTest {
     /** Each handler succeeds only if the other one is signaled within the same grace period. */
     @Test
     void handlersShareGracePeriod() {
-        String handler =
-                """
+        String handler = """
                 trap 'echo >%1$s.term; until [ -e %2$s.term ]; do sleep 0.05; done; echo >%1$s.done; exit' TERM
                 echo >%1$s
                 while :; do sleep 0.05; done
                 """;
-        watchRunner.reload(
-                List.of(script(handler.formatted("a", "b")), script(handler.formatted("b", "a"))));
+        watchRunner.reload(List.of(script(handler.formatted("a", "b")), script(handler.formatted("b", "a"))));
         awaitLine("a");
         awaitLine("b");
 
@@ -284,9 +262,7 @@ class WatchRunnerTest {
         awaitExits("pids");
     }
 
-    /**
-     * While its reaper is blocked, the JDK gives a PID's exit status to the next user of that PID.
-     */
+    /** While its reaper is blocked, the JDK gives a PID's exit status to the next user of that PID. */
     @Test
     void backgroundChildOfHandlerDoesNotBlockProcessReaper() throws Exception {
         var started = new ArrayList<ProcessHandle>();
@@ -297,12 +273,10 @@ class WatchRunnerTest {
 
         String reaper = "process reaper (pid %d)".formatted(started.getFirst().pid());
         try {
-            await().until(() ->
-                    Thread.getAllStackTraces().keySet().stream()
-                            .noneMatch(thread -> thread.getName().equals(reaper)));
+            await().until(() -> Thread.getAllStackTraces().keySet().stream()
+                    .noneMatch(thread -> thread.getName().equals(reaper)));
         } finally {
-            ProcessHandle.of(Long.parseLong(child.getFirst().strip()))
-                    .ifPresent(ProcessHandle::destroy);
+            ProcessHandle.of(Long.parseLong(child.getFirst().strip())).ifPresent(ProcessHandle::destroy);
         }
     }
 
@@ -313,8 +287,7 @@ class WatchRunnerTest {
         var handler = new ScriptWatchHandler(List.of("sleep", "600"), _ -> {}, null, started::add);
         Thread.currentThread().interrupt();
 
-        assertThatThrownBy(() -> handler.handle(0, Json.mapper().nullNode()))
-                .isInstanceOf(InterruptedException.class);
+        assertThatThrownBy(() -> handler.handle(0, Json.mapper().nullNode())).isInstanceOf(InterruptedException.class);
 
         await().until(() -> !started.getFirst().isAlive());
     }
@@ -324,17 +297,14 @@ class WatchRunnerTest {
         for (int i = 0; i < 20; i++) {
             int requestCount = agent.requests().size();
             watchRunner = newRunner();
-            watchRunner.reload(
-                    List.of(watch("{\"type\": \"services\", \"args\": [\"sleep\", \"601\"]}")));
+            watchRunner.reload(List.of(watch("{\"type\": \"services\", \"args\": [\"sleep\", \"601\"]}")));
             await().pollInterval(Duration.ofMillis(1))
                     .until(() -> agent.requests().size() > requestCount);
             watchRunner.close();
         }
-        await().until(() ->
-                ProcessHandle.current()
-                        .children()
-                        .noneMatch(child ->
-                                child.info().commandLine().orElse("").endsWith("sleep 601")));
+        await().until(() -> ProcessHandle.current()
+                .children()
+                .noneMatch(child -> child.info().commandLine().orElse("").endsWith("sleep 601")));
     }
 
     private WatchDefinition script(String script) {
@@ -349,8 +319,9 @@ class WatchRunnerTest {
 
     private void awaitExits(String pidFile) throws IOException {
         for (String pid : text(pidFile).strip().split(" ")) {
-            await().until(() ->
-                    ProcessHandle.of(Long.parseLong(pid)).filter(ProcessHandle::isAlive).isEmpty());
+            await().until(() -> ProcessHandle.of(Long.parseLong(pid))
+                    .filter(ProcessHandle::isAlive)
+                    .isEmpty());
         }
     }
 
@@ -360,8 +331,7 @@ class WatchRunnerTest {
     void backgroundProcessDoesNotBlockWatch() throws Exception {
         var output = new ArrayList<String>();
         var handler =
-                new ScriptWatchHandler(
-                        List.of("/bin/sh", "-c", "echo done; sleep 60 & echo $! >&2"), output::add);
+                new ScriptWatchHandler(List.of("/bin/sh", "-c", "echo done; sleep 60 & echo $! >&2"), output::add);
         var started = System.nanoTime();
         assertThat(handler.handle(1, JsonNodeFactory.instance.objectNode())).isTrue();
         assertThat(Duration.ofNanos(System.nanoTime() - started)).isLessThan(WAKEUP_TIMEOUT);
@@ -380,9 +350,7 @@ class WatchRunnerTest {
     @Test
     void reportsFailuresWithGoMessages() {
         var nothing = JsonNodeFactory.instance.objectNode();
-        assertThatThrownBy(() ->
-                        new ScriptWatchHandler(List.of("nonexistent-program"), null)
-                                .handle(1, nothing))
+        assertThatThrownBy(() -> new ScriptWatchHandler(List.of("nonexistent-program"), null).handle(1, nothing))
                 .hasMessage("exec: \"nonexistent-program\": executable file not found in $PATH");
         assertThatThrownBy(() -> new ScriptWatchHandler(List.of("false"), null).handle(1, nothing))
                 .hasMessage("exit status 1");
@@ -391,9 +359,7 @@ class WatchRunnerTest {
     @Test
     void timesOutWhenUnreadInputExceedsPipeCapacity() {
         var big = JsonNodeFactory.instance.textNode("y".repeat(2 << 20));
-        var handler =
-                new ScriptWatchHandler(
-                        List.of("sleep", "60"), _ -> {}, Duration.ofSeconds(1), _ -> {});
+        var handler = new ScriptWatchHandler(List.of("sleep", "60"), _ -> {}, Duration.ofSeconds(1), _ -> {});
         assertThatThrownBy(() -> handler.handle(0, big)).hasMessage("timed out after 1s");
     }
 
@@ -407,10 +373,7 @@ class WatchRunnerTest {
 
     @Test
     void failsCommandThatExceedsItsTimeout() {
-        var handler =
-                new ScriptWatchHandler(
-                        List.of("sleep", "600"), _ -> {}, Duration.ofMillis(10), _ -> {});
-        assertThatThrownBy(() -> handler.handle(0, Json.mapper().nullNode()))
-                .hasMessage("timed out after 10ms");
+        var handler = new ScriptWatchHandler(List.of("sleep", "600"), _ -> {}, Duration.ofMillis(10), _ -> {});
+        assertThatThrownBy(() -> handler.handle(0, Json.mapper().nullNode())).hasMessage("timed out after 10ms");
     }
 }

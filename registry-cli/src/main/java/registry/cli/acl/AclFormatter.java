@@ -23,10 +23,7 @@ final class AclFormatter {
 
     private AclFormatter() {}
 
-    /**
-     * Returns {@code LABEL: value}, padded with spaces so that the value starts at offset {@code
-     * width}.
-     */
+    /** Returns {@code LABEL: value}, padded with spaces so that the value starts at offset {@code width}. */
     private static String line(int width, String label, String value) {
         return (label + ":").concat(" ".repeat(width - label.length() - 1)) + value;
     }
@@ -88,19 +85,13 @@ final class AclFormatter {
                 lines,
                 "Service Identities",
                 grants.serviceIdentities(),
-                each ->
-                        "%s (Datacenters: %s)"
-                                .formatted(each.serviceName(), listOrAll(each.datacenters())));
+                each -> "%s (Datacenters: %s)".formatted(each.serviceName(), listOrAll(each.datacenters())));
         addSection(
                 lines,
                 "Node Identities",
                 grants.nodeIdentities(),
                 each -> "%s (Datacenter: %s)".formatted(each.nodeName(), each.datacenter()));
-        addSection(
-                lines,
-                "Templated Policies",
-                grants.templatedPolicies(),
-                AclFormatter::templatedPolicy);
+        addSection(lines, "Templated Policies", grants.templatedPolicies(), AclFormatter::templatedPolicy);
     }
 
     private static <T> void addSection(
@@ -150,12 +141,10 @@ final class AclFormatter {
         return withIdAndName(role.id(), role.name(), lines, isListEntry);
     }
 
-    private static String withIdAndName(
-            String id, String name, List<String> fields, boolean isListEntry) {
-        List<String> first =
-                isListEntry
-                        ? List.of(name + ":", line(14, "ID", id))
-                        : List.of(line(14, "ID", id), line(14, "Name", name));
+    private static String withIdAndName(String id, String name, List<String> fields, boolean isListEntry) {
+        List<String> first = isListEntry
+                ? List.of(name + ":", line(14, "ID", id))
+                : List.of(line(14, "ID", id), line(14, "Name", name));
         return Stream.concat(first.stream(), fields.stream())
                 .collect(Collectors.joining(isListEntry ? "\n" + INDENT : "\n"));
     }

@@ -28,8 +28,8 @@ import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 
 /**
- * The types of ACL objects, with the create, read, update, delete and list commands that they
- * share. The behavior follows Consul 1.9.8.
+ * The types of ACL objects, with the create, read, update, delete and list commands that they share. The behavior
+ * follows Consul 1.9.8.
  */
 public enum AclKind {
     TOKEN("tokens"),
@@ -88,16 +88,12 @@ public enum AclKind {
 
     public void list(Flags flags, Terminal terminal, AgentConnection agent) {
         String errorPrefix = "Failed to retrieve the %s list".formatted(this);
-        agent.show(
-                errorPrefix,
-                "/v1/acl/" + plural,
-                JsonNode[].class,
-                all -> {
-                    boolean meta = flags.isOn("meta");
-                    List<String> blocks =
-                            Stream.of(all).map(each -> format(each, meta, true)).toList();
-                    terminal.println(String.join(this == TOKEN ? "\n\n" : "\n", blocks));
-                });
+        agent.show(errorPrefix, "/v1/acl/" + plural, JsonNode[].class, all -> {
+            boolean meta = flags.isOn("meta");
+            List<String> blocks =
+                    Stream.of(all).map(each -> format(each, meta, true)).toList();
+            terminal.println(String.join(this == TOKEN ? "\n\n" : "\n", blocks));
+        });
     }
 
     public void read(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -123,36 +119,31 @@ public enum AclKind {
     /**
      * Copies the fields that an update preserves from the existing object into {@code body}.
      *
-     * <p>For a token, a field is preserved unless a flag sets it. A list is also preserved if its
-     * merge flag, such as {@code -merge-policies}, is set.
+     * <p>For a token, a field is preserved unless a flag sets it. A list is also preserved if its merge flag, such as
+     * {@code -merge-policies}, is set.
      *
-     * <p>For a policy or role, nothing is copied if {@code -no-merge} is set. Otherwise, flags add
-     * to the existing lists of policies and identities, and replace any other field that they set.
+     * <p>For a policy or role, nothing is copied if {@code -no-merge} is set. Otherwise, flags add to the existing
+     * lists of policies and identities, and replace any other field that they set.
      */
     private void mergeExisting(Flags flags, JsonNode existing, ObjectNode body) {
-        Map<String, List<String>> lists =
-                Map.of(
-                        "Policies", List.of("merge-policies", "policy-id", "policy-name"),
-                        "Roles", List.of("merge-roles", "role-id", "role-name"),
-                        "ServiceIdentities",
-                                List.of("merge-service-identities", "service-identity"),
-                        "NodeIdentities", List.of("merge-node-identities", "node-identity"));
+        Map<String, List<String>> lists = Map.of(
+                "Policies", List.of("merge-policies", "policy-id", "policy-name"),
+                "Roles", List.of("merge-roles", "role-id", "role-name"),
+                "ServiceIdentities", List.of("merge-service-identities", "service-identity"),
+                "NodeIdentities", List.of("merge-node-identities", "node-identity"));
         boolean merges = this != TOKEN && !flags.isOn("no-merge");
-        existing.properties()
-                .forEach(field -> {
-                    List<String> options = lists.get(field.getKey());
-                    if (options == null) {
-                        return;
-                    }
-                    boolean kept =
-                            this == TOKEN
-                                    ? flags.isOn(options.getFirst())
-                                            || options.stream().skip(1).noneMatch(flags::isGiven)
-                                    : merges;
-                    if (kept) {
-                        field.getValue().forEach(body.withArray(field.getKey())::add);
-                    }
-                });
+        existing.properties().forEach(field -> {
+            List<String> options = lists.get(field.getKey());
+            if (options == null) {
+                return;
+            }
+            boolean kept = this == TOKEN
+                    ? flags.isOn(options.getFirst()) || options.stream().skip(1).noneMatch(flags::isGiven)
+                    : merges;
+            if (kept) {
+                field.getValue().forEach(body.withArray(field.getKey())::add);
+            }
+        });
         if ((merges || this == TOKEN) && !TemplatedPolicies.replacesExisting(flags)) {
             for (JsonNode policy : existing.path("TemplatedPolicies")) {
                 ArrayNode all = body.withArray("TemplatedPolicies");
@@ -189,9 +180,9 @@ public enum AclKind {
         return switch (this) {
             case TOKEN -> Map.of("anonymous", Authorizer.ANONYMOUS);
             case POLICY ->
-                    Map.of(
-                            "global-management", "00000000-0000-0000-0000-000000000001",
-                            "builtin/global-read-only", "00000000-0000-0000-0000-000000000002");
+                Map.of(
+                        "global-management", "00000000-0000-0000-0000-000000000001",
+                        "builtin/global-read-only", "00000000-0000-0000-0000-000000000002");
             case ROLE -> Map.of();
         };
     }
@@ -212,24 +203,21 @@ public enum AclKind {
         if (found.size() != 1) {
             String count = found.isEmpty() ? "no" : "more than one";
             String selector = name.isEmpty() ? id : name;
-            throw new CommandException(
-                    "%s: %s %s \"%s\"".formatted(errorPrefix, count, this, selector));
+            throw new CommandException("%s: %s %s \"%s\"".formatted(errorPrefix, count, this, selector));
         }
         return found.getFirst();
     }
 
     /** Returns the ID and name of an object of this kind. A token has no name. */
     private Link link(JsonNode object) {
-        return this == TOKEN
-                ? new Link(decode(object, AclToken.class).accessorId(), "")
-                : decode(object, Link.class);
+        return this == TOKEN ? new Link(decode(object, AclToken.class).accessorId(), "") : decode(object, Link.class);
     }
 
     private String format(JsonNode object, boolean meta, boolean isListEntry) {
         return switch (this) {
             case TOKEN ->
-                    AclFormatter.token(decode(object, AclToken.class), meta)
-                            + AclFormatter.expansion(decode(object, AclTokenExpansion.class));
+                AclFormatter.token(decode(object, AclToken.class), meta)
+                        + AclFormatter.expansion(decode(object, AclTokenExpansion.class));
             case POLICY -> AclFormatter.policy(decode(object, AclPolicy.class), meta, isListEntry);
             case ROLE -> AclFormatter.role(decode(object, AclRole.class), meta, isListEntry);
         };
@@ -247,11 +235,10 @@ public enum AclKind {
     }
 
     /**
-     * Builds the part of the request body that create and update share. It contains the
-     * description, rules, datacenters, policies, roles and identities that the flags specify.
+     * Builds the part of the request body that create and update share. It contains the description, rules,
+     * datacenters, policies, roles and identities that the flags specify.
      */
-    private static ObjectNode body(Flags flags, Terminal terminal, AgentConnection agent)
-            throws IOException {
+    private static ObjectNode body(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         ObjectNode body = Json.mapper().createObjectNode();
         if (flags.isGiven("description")) {
             body.put("Description", flags.get("description"));
@@ -266,8 +253,7 @@ public enum AclKind {
         ROLE.addLinks(body, "Roles", flags, agent);
         for (String identity : flagValues(flags, "service-identity")) {
             String[] parts = identity.split(":", 2);
-            ObjectNode service =
-                    body.withArray("ServiceIdentities").addObject().put("ServiceName", parts[0]);
+            ObjectNode service = body.withArray("ServiceIdentities").addObject().put("ServiceName", parts[0]);
             if (parts.length == 2) {
                 ArrayNode datacenters = service.putArray("Datacenters");
                 List.of(parts[1].split(",", -1)).forEach(datacenters::add);
@@ -280,8 +266,7 @@ public enum AclKind {
             String[] parts = identity.split(":", -1);
             if (parts.length != 2) {
                 throw new CommandException(
-                        "Malformed -node-identity argument: \"%s\", expected NODE:DATACENTER"
-                                .formatted(identity));
+                        "Malformed -node-identity argument: \"%s\", expected NODE:DATACENTER".formatted(identity));
             }
             body.withArray("NodeIdentities")
                     .addObject()

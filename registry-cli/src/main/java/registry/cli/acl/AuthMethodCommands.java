@@ -21,53 +21,47 @@ import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.os.DurableFiles;
 
-/**
- * The commands {@code acl auth-method}, {@code acl binding-rule}, {@code login} and {@code logout}.
- */
+/** The commands {@code acl auth-method}, {@code acl binding-rule}, {@code login} and {@code logout}. */
 public final class AuthMethodCommands {
     private static final String METHOD_PATH = "/v1/acl/auth-method";
     private static final String RULE_PATH = "/v1/acl/binding-rule";
 
     /** The JSON field that each auth method flag sets. {@code -config} is handled separately. */
-    private static final Map<String, String> METHOD_FIELDS =
-            Map.of(
-                    "name",
-                    "Name",
-                    "type",
-                    "Type",
-                    "display-name",
-                    "DisplayName",
-                    "description",
-                    "Description",
-                    "max-token-ttl",
-                    "MaxTokenTTL",
-                    "token-locality",
-                    "TokenLocality");
+    private static final Map<String, String> METHOD_FIELDS = Map.of(
+            "name",
+            "Name",
+            "type",
+            "Type",
+            "display-name",
+            "DisplayName",
+            "description",
+            "Description",
+            "max-token-ttl",
+            "MaxTokenTTL",
+            "token-locality",
+            "TokenLocality");
 
-    private static final Map<String, String> RULE_FIELDS =
-            Map.of(
-                    "method",
-                    "AuthMethod",
-                    "description",
-                    "Description",
-                    "selector",
-                    "Selector",
-                    "bind-type",
-                    "BindType",
-                    "bind-name",
-                    "BindName");
+    private static final Map<String, String> RULE_FIELDS = Map.of(
+            "method",
+            "AuthMethod",
+            "description",
+            "Description",
+            "selector",
+            "Selector",
+            "bind-type",
+            "BindType",
+            "bind-name",
+            "BindName");
 
     private AuthMethodCommands() {}
 
-    public static void createMethod(Flags flags, Terminal terminal, AgentConnection agent)
-            throws IOException {
+    public static void createMethod(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         require(flags, "type");
         require(flags, "name");
         ObjectNode body = methodBody(Json.mapper().createObjectNode(), flags, terminal);
         print(
-                Json.tree(
-                        agent.putJson("Failed to create new auth method", METHOD_PATH, body)
-                                .body()),
+                Json.tree(agent.putJson("Failed to create new auth method", METHOD_PATH, body)
+                        .body()),
                 flags,
                 terminal);
     }
@@ -76,12 +70,10 @@ public final class AuthMethodCommands {
         print(agent.getJson("Error reading auth method", methodPath(flags)), flags, terminal);
     }
 
-    public static void updateMethod(Flags flags, Terminal terminal, AgentConnection agent)
-            throws IOException {
+    public static void updateMethod(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         String errorPrefix = "Error updating auth method";
         String path = methodPath(flags);
-        ObjectNode body =
-                methodBody(updateBase(agent.getJson(errorPrefix, path), flags), flags, terminal);
+        ObjectNode body = methodBody(updateBase(agent.getJson(errorPrefix, path), flags), flags, terminal);
         print(Json.tree(agent.putJson(errorPrefix, path, body).body()), flags, terminal);
     }
 
@@ -91,10 +83,7 @@ public final class AuthMethodCommands {
     }
 
     public static void listMethods(Flags flags, Terminal terminal, AgentConnection agent) {
-        print(
-                agent.getJson("Failed to retrieve the auth method list", METHOD_PATH + "s"),
-                flags,
-                terminal);
+        print(agent.getJson("Failed to retrieve the auth method list", METHOD_PATH + "s"), flags, terminal);
     }
 
     public static void createRule(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -102,18 +91,15 @@ public final class AuthMethodCommands {
         require(flags, "bind-name");
         ObjectNode body = ruleBody(Json.mapper().createObjectNode(), flags);
         print(
-                Json.tree(
-                        agent.putJson("Failed to create new binding rule", RULE_PATH, body).body()),
+                Json.tree(agent.putJson("Failed to create new binding rule", RULE_PATH, body)
+                        .body()),
                 flags,
                 terminal);
     }
 
     public static void readRule(Flags flags, Terminal terminal, AgentConnection agent) {
         String errorPrefix = "Error reading binding rule";
-        print(
-                agent.getJson(errorPrefix, rulePath(ruleId(flags, agent, errorPrefix))),
-                flags,
-                terminal);
+        print(agent.getJson(errorPrefix, rulePath(ruleId(flags, agent, errorPrefix))), flags, terminal);
     }
 
     public static void updateRule(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -132,28 +118,15 @@ public final class AuthMethodCommands {
 
     public static void listRules(Flags flags, Terminal terminal, AgentConnection agent) {
         UrlQuery query = new UrlQuery().addIfNotEmpty("authmethod", flags.get("method"));
-        print(
-                agent.getJson("Failed to retrieve the binding rule list", RULE_PATH + "s", query),
-                flags,
-                terminal);
+        print(agent.getJson("Failed to retrieve the binding rule list", RULE_PATH + "s", query), flags, terminal);
     }
 
-    public static void login(Flags flags, Terminal terminal, AgentConnection agent)
-            throws IOException {
+    public static void login(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         String method = require(flags, "method");
         Path sink = Path.of(require(flags, "token-sink-file"));
         String jwt = terminal.text("@" + require(flags, "bearer-token-file")).strip();
-        byte[] body =
-                Json.write(
-                        Map.of(
-                                "AuthMethod",
-                                method,
-                                "BearerToken",
-                                jwt,
-                                "Meta",
-                                pairs(flags, "meta")));
-        Response response =
-                agent.call("Error logging in", "POST", "/v1/acl/login", new UrlQuery(), body);
+        byte[] body = Json.write(Map.of("AuthMethod", method, "BearerToken", jwt, "Meta", pairs(flags, "meta")));
+        Response response = agent.call("Error logging in", "POST", "/v1/acl/login", new UrlQuery(), body);
         DurableFiles.replace(
                 sink, decode(response.body(), AclToken.class).secretId().getBytes(UTF_8));
     }
@@ -180,29 +153,25 @@ public final class AuthMethodCommands {
     /** Returns the ID of the only binding rule whose ID starts with the value of {@code -id}. */
     private static String ruleId(Flags flags, AgentConnection agent, String errorPrefix) {
         String prefix = require(flags, "id");
-        List<String> ids =
-                agent.getJson(errorPrefix, RULE_PATH + "s").findValuesAsText("ID").stream()
-                        .filter(id -> id.startsWith(prefix))
-                        .toList();
+        List<String> ids = agent.getJson(errorPrefix, RULE_PATH + "s").findValuesAsText("ID").stream()
+                .filter(id -> id.startsWith(prefix))
+                .toList();
         if (ids.size() != 1) {
-            throw new CommandException(
-                    "%s: %s binding rule \"%s\""
-                            .formatted(
-                                    errorPrefix, ids.isEmpty() ? "no" : "more than one", prefix));
+            throw new CommandException("%s: %s binding rule \"%s\""
+                    .formatted(errorPrefix, ids.isEmpty() ? "no" : "more than one", prefix));
         }
         return ids.getFirst();
     }
 
     /**
-     * Returns the initial request body of an update, before the flags are applied. This is the
-     * existing object, or an empty object if {@code -no-merge} is set.
+     * Returns the initial request body of an update, before the flags are applied. This is the existing object, or an
+     * empty object if {@code -no-merge} is set.
      */
     private static ObjectNode updateBase(JsonNode existing, Flags flags) {
         return flags.isOn("no-merge") ? Json.mapper().createObjectNode() : (ObjectNode) existing;
     }
 
-    private static ObjectNode methodBody(ObjectNode body, Flags flags, Terminal terminal)
-            throws IOException {
+    private static ObjectNode methodBody(ObjectNode body, Flags flags, Terminal terminal) throws IOException {
         setFields(body, flags, METHOD_FIELDS);
         if (!flags.get("config").isEmpty()) {
             body.set("Config", config(terminal.data(flags.get("config"))));
@@ -215,8 +184,7 @@ public final class AuthMethodCommands {
         try {
             config = Json.document(json);
         } catch (IllegalArgumentException e) {
-            throw new CommandException(
-                    "The configuration given with -config is not valid JSON: " + e.getMessage());
+            throw new CommandException("The configuration given with -config is not valid JSON: " + e.getMessage());
         }
         if (!config.isObject() && !config.isNull()) {
             throw new CommandException("The configuration given with -config is not a JSON object");
@@ -236,12 +204,11 @@ public final class AuthMethodCommands {
     }
 
     private static void setFields(ObjectNode body, Flags flags, Map<String, String> fields) {
-        new TreeMap<>(fields)
-                .forEach((flag, field) -> {
-                    if (flags.isGiven(flag)) {
-                        body.put(field, flags.get(flag));
-                    }
-                });
+        new TreeMap<>(fields).forEach((flag, field) -> {
+            if (flags.isGiven(flag)) {
+                body.put(field, flags.get(flag));
+            }
+        });
     }
 
     private static Map<String, String> pairs(Flags flags, String flag) {
@@ -249,8 +216,7 @@ public final class AuthMethodCommands {
         for (String pair : flags.all(flag)) {
             String[] parts = pair.split("=", 2);
             if (parts.length != 2) {
-                throw new CommandException(
-                        "Invalid -%s \"%s\": expected KEY=VALUE".formatted(flag, pair));
+                throw new CommandException("Invalid -%s \"%s\": expected KEY=VALUE".formatted(flag, pair));
             }
             pairs.put(parts[0], parts[1]);
         }
@@ -258,8 +224,8 @@ public final class AuthMethodCommands {
     }
 
     /**
-     * Prints an object or a list of objects. The output is JSON if {@code -format=json} is set, and
-     * otherwise text in which each field starts on a new line.
+     * Prints an object or a list of objects. The output is JSON if {@code -format=json} is set, and otherwise text in
+     * which each field starts on a new line.
      */
     private static void print(JsonNode result, Flags flags, Terminal terminal) {
         if (flags.isJson()) {
@@ -268,23 +234,18 @@ public final class AuthMethodCommands {
             terminal.println(format(result, flags));
         } else if (!result.isEmpty()) {
             terminal.println(
-                    result.valueStream()
-                            .map(each -> format(each, flags))
-                            .collect(Collectors.joining("\n\n")));
+                    result.valueStream().map(each -> format(each, flags)).collect(Collectors.joining("\n\n")));
         }
     }
 
     private static String format(JsonNode object, Flags flags) {
         return object.propertyStream()
                 .filter(field -> flags.isOn("meta") || !field.getKey().endsWith("Index"))
-                .map(field ->
-                        field.getValue().isObject()
-                                ? field.getKey()
-                                        + ":\n"
-                                        + new String(Json.writePretty(field.getValue()), UTF_8)
-                                                .strip()
-                                : "%-15s%s"
-                                        .formatted(field.getKey() + ":", field.getValue().asText()))
+                .map(field -> field.getValue().isObject()
+                        ? field.getKey() + ":\n" + new String(Json.writePretty(field.getValue()), UTF_8).strip()
+                        : "%-15s%s"
+                                .formatted(
+                                        field.getKey() + ":", field.getValue().asText()))
                 .collect(Collectors.joining("\n"));
     }
 }

@@ -22,8 +22,8 @@ import registry.common.client.UrlQuery;
 import registry.common.hcl.HclParser;
 
 /**
- * The {@code registry acl templated-policy} subcommands, and the flags that attach templated
- * policies to tokens and roles. The syntax is that of Consul 1.17.
+ * The {@code registry acl templated-policy} subcommands, and the flags that attach templated policies to tokens and
+ * roles. The syntax is that of Consul 1.17.
  */
 public final class TemplatedPolicies {
     private TemplatedPolicies() {}
@@ -33,11 +33,7 @@ public final class TemplatedPolicies {
                 "Failed to retrieve the templated policies list",
                 "/v1/acl/templated-policies",
                 JsonNode.class,
-                all ->
-                        all.propertyStream()
-                                .map(Map.Entry::getKey)
-                                .sorted()
-                                .forEach(terminal::println));
+                all -> all.propertyStream().map(Map.Entry::getKey).sorted().forEach(terminal::println));
     }
 
     public static void read(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -54,10 +50,9 @@ public final class TemplatedPolicies {
                     terminal.println("Description:     " + template.description());
                     terminal.println("Input variables:" + variables(schema));
                     if (flags.isOn("meta")) {
-                        terminal.println(
-                                (schema.isEmpty() ? "" : "Schema:\n" + schema + "\n\n")
-                                        + "Raw Template:\n"
-                                        + template.template());
+                        terminal.println((schema.isEmpty() ? "" : "Schema:\n" + schema + "\n\n")
+                                + "Raw Template:\n"
+                                + template.template());
                     }
                 });
     }
@@ -66,24 +61,22 @@ public final class TemplatedPolicies {
         if (schema.isEmpty()) {
             return " None";
         }
-        boolean isOptional =
-                Json.tree(schema.getBytes(StandardCharsets.UTF_8)).path("required").isEmpty();
+        boolean isOptional = Json.tree(schema.getBytes(StandardCharsets.UTF_8))
+                .path("required")
+                .isEmpty();
         return "\n\tName: String - " + (isOptional ? "Optional" : "Required");
     }
 
-    public static void preview(Flags flags, Terminal terminal, AgentConnection agent)
-            throws IOException {
+    public static void preview(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         List<TemplatedPolicy> policies = of(flags, "name", "file");
         if (policies.size() != 1) {
             throw new CommandException("Specify exactly one templated policy with -name or -file");
         }
         TemplatedPolicy policy = policies.getFirst();
         String path = UrlQuery.path("/v1/acl/templated-policy/preview/", policy.templateName());
-        byte[] variables =
-                Json.write(Objects.requireNonNullElse(policy.templateVariables(), Map.of()));
+        byte[] variables = Json.write(Objects.requireNonNullElse(policy.templateVariables(), Map.of()));
         String errorPrefix = "Failed to generate the templated policy preview";
-        AclKind.POLICY.show(
-                agent.call(errorPrefix, "POST", path, new UrlQuery(), variables), flags, terminal);
+        AclKind.POLICY.show(agent.call(errorPrefix, "POST", path, new UrlQuery(), variables), flags, terminal);
     }
 
     /** Returns the templated policies that the flags of a create or update command specify. */
@@ -92,10 +85,7 @@ public final class TemplatedPolicies {
             throw new CommandException(
                     "Cannot combine -append-templated-policy flags with -replace-templated-policy flags");
         }
-        String prefix =
-                isGiven(flags, "append-")
-                        ? "append-"
-                        : isGiven(flags, "replace-") ? "replace-" : "";
+        String prefix = isGiven(flags, "append-") ? "append-" : isGiven(flags, "replace-") ? "replace-" : "";
         return of(flags, prefix + "templated-policy", prefix + "templated-policy-file");
     }
 
@@ -105,18 +95,15 @@ public final class TemplatedPolicies {
     }
 
     private static boolean isGiven(Flags flags, String prefix) {
-        return flags.isGiven(prefix + "templated-policy")
-                || flags.isGiven(prefix + "templated-policy-file");
+        return flags.isGiven(prefix + "templated-policy") || flags.isGiven(prefix + "templated-policy-file");
     }
 
-    private static List<TemplatedPolicy> of(Flags flags, String nameFlag, String fileFlag)
-            throws IOException {
+    private static List<TemplatedPolicy> of(Flags flags, String nameFlag, String fileFlag) throws IOException {
         var names = new ArrayList<String>();
         for (String text : flags.all("var")) {
             String[] parts = text.split(":", 2);
             if (parts.length != 2 || !parts[0].equalsIgnoreCase("name")) {
-                throw new CommandException(
-                        "Malformed -var argument: \"%s\", expected name:VALUE".formatted(text));
+                throw new CommandException("Malformed -var argument: \"%s\", expected name:VALUE".formatted(text));
             }
             names.add(parts[1]);
         }
@@ -137,20 +124,16 @@ public final class TemplatedPolicies {
         String text = Files.readString(Path.of(file));
         JsonNode root;
         try {
-            root =
-                    text.stripLeading().startsWith("{")
-                            ? Json.document(text.getBytes(StandardCharsets.UTF_8))
-                            : HclParser.parse(text);
+            root = text.stripLeading().startsWith("{")
+                    ? Json.document(text.getBytes(StandardCharsets.UTF_8))
+                    : HclParser.parse(text);
         } catch (HclParser.SyntaxException | IllegalArgumentException e) {
             throw new CommandException("Failed to parse %s: %s".formatted(file, e.getMessage()));
         }
-        List<TemplatedPolicy> policies =
-                oneOrMore(root.path("TemplatedPolicy"))
-                        .flatMap(JsonNode::propertyStream)
-                        .flatMap(block ->
-                                oneOrMore(block.getValue())
-                                        .map(each -> policy(block.getKey(), name(each, file))))
-                        .toList();
+        List<TemplatedPolicy> policies = oneOrMore(root.path("TemplatedPolicy"))
+                .flatMap(JsonNode::propertyStream)
+                .flatMap(block -> oneOrMore(block.getValue()).map(each -> policy(block.getKey(), name(each, file))))
+                .toList();
         if (policies.isEmpty()) {
             throw new CommandException(
                     "%s contains no templated policy, expected TemplatedPolicy \"TEMPLATE\" { Name = \"NAME\" }"
@@ -166,15 +149,13 @@ public final class TemplatedPolicies {
     private static String name(JsonNode variables, String file) {
         JsonNode name = variables.path(variables.has("name") ? "name" : "Name");
         if (!(variables.isObject() || variables.isNull()) || name.isContainerNode()) {
-            throw new CommandException(
-                    "Failed to parse %s: the variables are %s, expected { Name = \"NAME\" }"
-                            .formatted(file, variables));
+            throw new CommandException("Failed to parse %s: the variables are %s, expected { Name = \"NAME\" }"
+                    .formatted(file, variables));
         }
         return name.asText("");
     }
 
     private static TemplatedPolicy policy(String template, String name) {
-        return new TemplatedPolicy(
-                template, name.isEmpty() ? null : new Variables(name), List.of());
+        return new TemplatedPolicy(template, name.isEmpty() ? null : new Variables(name), List.of());
     }
 }

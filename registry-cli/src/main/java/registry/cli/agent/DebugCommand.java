@@ -16,22 +16,19 @@ import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.os.PrivateFiles;
 
-/**
- * The {@code registry debug} command, which captures diagnostic data from an agent into a zip file.
- */
+/** The {@code registry debug} command, which captures diagnostic data from an agent into a zip file. */
 public final class DebugCommand {
     private static final Duration MIN_DURATION = Duration.ofSeconds(10);
     private static final Duration MIN_INTERVAL = Duration.ofSeconds(5);
 
-    private static final List<String> STATIC_PATHS =
-            List.of(
-                    "/v1/agent/self",
-                    "/v1/agent/host",
-                    "/v1/agent/members",
-                    "/v1/agent/services",
-                    "/v1/agent/checks",
-                    "/v1/operator/raft/configuration",
-                    "/v1/catalog/nodes");
+    private static final List<String> STATIC_PATHS = List.of(
+            "/v1/agent/self",
+            "/v1/agent/host",
+            "/v1/agent/members",
+            "/v1/agent/services",
+            "/v1/agent/checks",
+            "/v1/operator/raft/configuration",
+            "/v1/catalog/nodes");
 
     /** The endpoints whose responses are captured once per {@code -interval}. */
     private static final List<String> PERIODIC_PATHS =
@@ -75,12 +72,8 @@ public final class DebugCommand {
         return new CommandException("==> Capture validation failed: " + reason);
     }
 
-    /**
-     * Adds the response of an endpoint to the archive. A failure is recorded in a {@code
-     * .failed.txt} entry.
-     */
-    private static void capture(
-            AgentConnection agent, String path, String directory, ZipOutputStream zip)
+    /** Adds the response of an endpoint to the archive. A failure is recorded in a {@code .failed.txt} entry. */
+    private static void capture(AgentConnection agent, String path, String directory, ZipOutputStream zip)
             throws IOException {
         String stem = path.substring(1).replace("v1/", "").replace('/', '-');
         try {

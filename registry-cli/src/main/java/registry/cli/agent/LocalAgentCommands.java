@@ -15,50 +15,39 @@ import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
 
-/**
- * The {@code info}, {@code reload}, {@code monitor} and {@code maint} commands, which act on a
- * single agent.
- */
+/** The {@code info}, {@code reload}, {@code monitor} and {@code maint} commands, which act on a single agent. */
 public final class LocalAgentCommands {
     private LocalAgentCommands() {}
 
     public static void info(Flags flags, Terminal terminal, AgentConnection agent) {
-        agent.show(
-                "Error querying agent",
-                "/v1/agent/self#/Stats",
-                JsonNode.class,
-                self -> {
-                    self.at("/Stats")
-                            .propertyStream()
-                            .sorted(Map.Entry.comparingByKey())
-                            .forEach(section -> {
-                                terminal.println(section.getKey() + ":");
-                                section.getValue()
-                                        .propertyStream()
-                                        .map(stat ->
-                                                stat.getKey() + " = " + stat.getValue().asText())
-                                        .sorted()
-                                        .forEach(line -> terminal.println("\t" + line));
-                            });
-                });
+        agent.show("Error querying agent", "/v1/agent/self#/Stats", JsonNode.class, self -> {
+            self.at("/Stats")
+                    .propertyStream()
+                    .sorted(Map.Entry.comparingByKey())
+                    .forEach(section -> {
+                        terminal.println(section.getKey() + ":");
+                        section.getValue()
+                                .propertyStream()
+                                .map(stat ->
+                                        stat.getKey() + " = " + stat.getValue().asText())
+                                .sorted()
+                                .forEach(line -> terminal.println("\t" + line));
+                    });
+        });
     }
 
     public static void reload(Flags flags, Terminal terminal, AgentConnection agent) {
-        Optional<String> restartKeys =
-                agent.call("Error reloading", "PUT", "/v1/agent/reload", new UrlQuery())
-                        .header("X-Registry-Restart-Required");
+        Optional<String> restartKeys = agent.call("Error reloading", "PUT", "/v1/agent/reload", new UrlQuery())
+                .header("X-Registry-Restart-Required");
         terminal.println("Configuration reload triggered");
-        restartKeys.ifPresent(keys ->
-                terminal.printError(
-                        "Changes to these keys take effect only after a restart: "
-                                + keys.replace(",", ", ")));
+        restartKeys.ifPresent(keys -> terminal.printError(
+                "Changes to these keys take effect only after a restart: " + keys.replace(",", ", ")));
     }
 
     public static void monitor(Flags flags, Terminal terminal, AgentConnection agent) {
-        var urlQuery =
-                new UrlQuery()
-                        .add("loglevel", flags.get("log-level", "INFO"))
-                        .addIf(flags.isOn("log-json"), "logjson", "");
+        var urlQuery = new UrlQuery()
+                .add("loglevel", flags.get("log-level", "INFO"))
+                .addIf(flags.isOn("log-json"), "logjson", "");
         // Flush automatically so that each log line appears immediately.
         var out = new PrintStream(terminal.out(), true, StandardCharsets.UTF_8);
         StopSignals.exitSuccessfully();
@@ -87,12 +76,8 @@ public final class LocalAgentCommands {
         agent.call(
                 "Error %s %s maintenance".formatted(enable ? "enabling" : "disabling", target),
                 "PUT",
-                service.isEmpty()
-                        ? "/v1/agent/maintenance"
-                        : UrlQuery.path("/v1/agent/service/maintenance/", service),
-                new UrlQuery()
-                        .add("enable", String.valueOf(enable))
-                        .addIfNotEmpty("reason", flags.get("reason")));
+                service.isEmpty() ? "/v1/agent/maintenance" : UrlQuery.path("/v1/agent/service/maintenance/", service),
+                new UrlQuery().add("enable", String.valueOf(enable)).addIfNotEmpty("reason", flags.get("reason")));
         String state = enable ? "enabled" : "disabled";
         terminal.println(
                 service.isEmpty()
@@ -103,17 +88,16 @@ public final class LocalAgentCommands {
     private static void printMaintenance(Flags flags, Terminal terminal, AgentConnection agent) {
         String errorPrefix = "Error querying Consul agent";
         if (flags.isJson()) {
-            terminal.printJson(
-                    agent.getJson(errorPrefix, "/v1/agent/checks")
-                            .valueStream()
-                            .filter(check ->
-                                    HealthCheck.isMaintenance(
-                                            decode(check, HealthCheck.class).checkId()))
-                            .toList());
+            terminal.printJson(agent.getJson(errorPrefix, "/v1/agent/checks")
+                    .valueStream()
+                    .filter(check -> HealthCheck.isMaintenance(
+                            decode(check, HealthCheck.class).checkId()))
+                    .toList());
             return;
         }
-        String node =
-                agent.getJson(errorPrefix, "/v1/agent/self").at("/Config/NodeName").asText("");
+        String node = agent.getJson(errorPrefix, "/v1/agent/self")
+                .at("/Config/NodeName")
+                .asText("");
         for (JsonNode json : agent.getJson(errorPrefix, "/v1/agent/checks")) {
             HealthCheck check = decode(json, HealthCheck.class);
             String id = check.checkId();
@@ -121,9 +105,7 @@ public final class LocalAgentCommands {
             if (id.equals(HealthCheck.NODE_MAINTENANCE)) {
                 terminal.println("Node:\n  Name:   %s\n  Reason: %s\n".formatted(node, reason));
             } else if (id.startsWith(HealthCheck.SERVICE_MAINTENANCE_PREFIX)) {
-                terminal.println(
-                        "Service:\n  ID:     %s\n  Reason: %s\n"
-                                .formatted(check.serviceId(), reason));
+                terminal.println("Service:\n  ID:     %s\n  Reason: %s\n".formatted(check.serviceId(), reason));
             }
         }
     }

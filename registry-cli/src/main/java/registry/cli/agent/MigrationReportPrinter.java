@@ -10,15 +10,13 @@ import registry.cli.terminal.Terminal;
 /** The output of {@code validate -from-consul}. */
 record MigrationReportPrinter(MigrationReport report, Terminal terminal) {
     void printJson() {
-        terminal.printJson(
-                new TreeMap<>(
-                        Map.of(
-                                "Valid", report.rejected().isEmpty(),
-                                "Supported", report.supported(),
-                                "Ignored", report.ignored(),
-                                "Unchecked", report.unchecked(),
-                                "Warnings", report.warnings(),
-                                "Rejected", report.rejected())));
+        terminal.printJson(new TreeMap<>(Map.of(
+                "Valid", report.rejected().isEmpty(),
+                "Supported", report.supported(),
+                "Ignored", report.ignored(),
+                "Unchecked", report.unchecked(),
+                "Warnings", report.warnings(),
+                "Rejected", report.rejected())));
     }
 
     /** Prints the sections in order of importance, so that the last lines matter most. */
@@ -40,8 +38,7 @@ record MigrationReportPrinter(MigrationReport report, Terminal terminal) {
                     "PASSED WITH WARNINGS: Review the %s above before you switch this host."
                             .formatted(counted("warning", report.warnings())));
         } else {
-            printVerdict(
-                    Color.GREEN, "PASSED: This check found nothing that would stop this host.");
+            printVerdict(Color.GREEN, "PASSED: This check found nothing that would stop this host.");
         }
     }
 

@@ -25,14 +25,10 @@ import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 
-/**
- * The {@code agent}, {@code validate} and {@code version} commands, which do not connect to an
- * agent.
- */
+/** The {@code agent}, {@code validate} and {@code version} commands, which do not connect to an agent. */
 public final class OfflineCommands {
     private static final String VERSION_PREFIX = "Consul v";
-    private static final String GETTING_STARTED =
-            """
+    private static final String GETTING_STARTED = """
             To start a development agent: registry agent -dev
             To configure this host for production: registry setup -help\
             """;
@@ -45,8 +41,7 @@ public final class OfflineCommands {
     /** Runs an agent until it stops. */
     public static void run(Flags flags, Terminal terminal, AgentConnection agent) {
         if (!flags.arguments().isEmpty()) {
-            throw new CommandException(
-                    "==> Unexpected extra arguments: " + describeExtraArguments(flags));
+            throw new CommandException("==> Unexpected extra arguments: " + describeExtraArguments(flags));
         }
         try {
             int code = Agent.run(sources(flags));
@@ -62,13 +57,11 @@ public final class OfflineCommands {
     }
 
     /**
-     * Returns whether the arguments may be parts of an auto-join entry. The shell splits an
-     * unquoted entry, and flag parsing can stop at the first argument.
+     * Returns whether the arguments may be parts of an auto-join entry. The shell splits an unquoted entry, and flag
+     * parsing can stop at the first argument.
      */
     private static boolean hasAutoJoinEntry(Flags flags) {
-        return Stream.concat(
-                        flags.given().values().stream().flatMap(List::stream),
-                        flags.arguments().stream())
+        return Stream.concat(flags.given().values().stream().flatMap(List::stream), flags.arguments().stream())
                 .anyMatch(word -> word.contains("provider=") || word.contains("exec="));
     }
 
@@ -93,22 +86,19 @@ public final class OfflineCommands {
     }
 
     /**
-     * Validates a complete configuration, files with only service and check definitions, or the
-     * configuration of a running agent.
+     * Validates a complete configuration, files with only service and check definitions, or the configuration of a
+     * running agent.
      *
      * @param agentFlags the unparsed flags of the {@code agent} command
      */
     public static void validate(Flags flags, Terminal terminal, Flags agentFlags) {
         boolean hasPid = flags.isGiven("pid");
         if (hasPid && (!flags.arguments().isEmpty() || flags.isOn("from-consul"))) {
-            throw CommandException.usageError(
-                    "-pid cannot be combined with files or -from-consul.");
+            throw CommandException.usageError("-pid cannot be combined with files or -from-consul.");
         }
-        if (hasAutoJoinEntry(flags)
-                && !flags.arguments().stream().allMatch(path -> new File(path).exists())) {
-            throw new CommandException(
-                    "An argument is not an accessible file or directory. It is hidden, because it "
-                            + "may contain credentials. Put each cloud auto-join entry in quotes.");
+        if (hasAutoJoinEntry(flags) && !flags.arguments().stream().allMatch(path -> new File(path).exists())) {
+            throw new CommandException("An argument is not an accessible file or directory. It is hidden, because it "
+                    + "may contain credentials. Put each cloud auto-join entry in quotes.");
         }
         if (flags.isOn("from-consul")) {
             checkMigration(flags, terminal);
@@ -122,21 +112,13 @@ public final class OfflineCommands {
         if (!hasPid && flags.arguments().isEmpty()) {
             throw new CommandException("Must specify at least one config file or directory");
         }
-        ConfigLoader.Validation result =
-                hasPid
-                        ? ConfigLoader.validate(sourcesOf(flags.get("pid"), agentFlags))
-                        : ConfigLoader.validate(flags.arguments(), flags.get("config-format"));
+        ConfigLoader.Validation result = hasPid
+                ? ConfigLoader.validate(sourcesOf(flags.get("pid"), agentFlags))
+                : ConfigLoader.validate(flags.arguments(), flags.get("config-format"));
         boolean isValid = result.errors().isEmpty();
         if (flags.isJson()) {
             terminal.printJson(
-                    new TreeMap<>(
-                            Map.of(
-                                    "Valid",
-                                    isValid,
-                                    "Errors",
-                                    result.errors(),
-                                    "Warnings",
-                                    result.warnings())));
+                    new TreeMap<>(Map.of("Valid", isValid, "Errors", result.errors(), "Warnings", result.warnings())));
         } else if (!isValid) {
             terminal.printError("Config validation failed: " + String.join("\n", result.errors()));
         } else if (!flags.isOn("quiet")) {
@@ -157,13 +139,11 @@ public final class OfflineCommands {
                     List.of(Files.readString(process.resolve("cmdline")).split("\0", -1));
             int command = args.indexOf("agent");
             if (command < 0) {
-                throw new CommandException(
-                        "Invalid -pid %s: the process is not an agent.".formatted(pid));
+                throw new CommandException("Invalid -pid %s: the process is not an agent.".formatted(pid));
             }
             agentFlags.parse(args.subList(command + 1, args.size()), Flags.Trailing.NONE);
         } catch (IOException e) {
-            throw new CommandException(
-                    "Invalid -pid %s: expected the ID of a running process.".formatted(pid));
+            throw new CommandException("Invalid -pid %s: expected the ID of a running process.".formatted(pid));
         }
         ConfigSources given = sources(agentFlags);
         Path workingDirectory = process.resolve("cwd");
@@ -192,9 +172,8 @@ public final class OfflineCommands {
     }
 
     /**
-     * Prints the Consul version that this build is compatible with. The output uses Consul's
-     * format, because scripts parse it. If no flags are given, the launcher script prints the
-     * version without starting a JVM.
+     * Prints the Consul version that this build is compatible with. The output uses Consul's format, because scripts
+     * parse it. If no flags are given, the launcher script prints the version without starting a JVM.
      */
     public static void version(Flags flags, Terminal terminal, AgentConnection agent) {
         switch (flags.get("format", "pretty")) {
@@ -203,15 +182,13 @@ public final class OfflineCommands {
                 terminal.out().flush();
             }
             case "json" -> {
-                String version =
-                        Version.TEXT.substring(VERSION_PREFIX.length(), Version.TEXT.indexOf('\n'));
+                String version = Version.TEXT.substring(VERSION_PREFIX.length(), Version.TEXT.indexOf('\n'));
                 ObjectNode json = JsonNodeFactory.instance.objectNode().put("Version", version);
                 json.put("Revision", "").put("Prerelease", "");
                 json.putObject("RPC").put("Default", 2).put("Min", 2).put("Max", 3);
                 terminal.printJson(json);
             }
-            default ->
-                    throw new CommandException("Invalid format, valid formats are: [pretty json]");
+            default -> throw new CommandException("Invalid format, valid formats are: [pretty json]");
         }
     }
 }

@@ -37,14 +37,9 @@ public final class CatalogCommands {
 
     public static void listNodes(Flags flags, Terminal terminal, AgentConnection agent) {
         var urlQuery =
-                nodeMeta(flags)
-                        .addIfNotEmpty("near", flags.get("near"))
-                        .addIfNotEmpty("filter", flags.get("filter"));
+                nodeMeta(flags).addIfNotEmpty("near", flags.get("near")).addIfNotEmpty("filter", flags.get("filter"));
         String service = flags.get("service");
-        String path =
-                service.isEmpty()
-                        ? "/v1/catalog/nodes"
-                        : UrlQuery.path("/v1/catalog/service/", service);
+        String path = service.isEmpty() ? "/v1/catalog/nodes" : UrlQuery.path("/v1/catalog/service/", service);
         JsonNode rows = agent.getJson("Error listing nodes", path, urlQuery);
         List<Node> nodes = rows.valueStream()
                 .map(row -> service.isEmpty() ? decode(row, Node.class) : nodeOf(decode(row, CatalogService.class)))
@@ -77,16 +72,13 @@ public final class CatalogCommands {
         var textTable = new TextTable(2).row(detailed ? header : header.subList(0, 4));
         for (Node node : nodes) {
             String id = node.id();
-            var cells =
-                    List.of(
-                            node.node(),
-                            detailed || id.length() < SHORT_ID_LENGTH
-                                    ? id
-                                    : id.substring(0, SHORT_ID_LENGTH),
-                            node.address(),
-                            node.datacenter(),
-                            pairs(node.taggedAddresses()),
-                            pairs(node.meta()));
+            var cells = List.of(
+                    node.node(),
+                    detailed || id.length() < SHORT_ID_LENGTH ? id : id.substring(0, SHORT_ID_LENGTH),
+                    node.address(),
+                    node.datacenter(),
+                    pairs(node.taggedAddresses()),
+                    pairs(node.meta()));
             textTable.row(detailed ? cells : cells.subList(0, 4));
         }
         return textTable.text();
@@ -105,19 +97,16 @@ public final class CatalogCommands {
         if (node.isEmpty()) {
             agent.getJson("Error listing services", "/v1/catalog/services", nodeMeta(flags))
                     .properties()
-                    .forEach(service ->
-                            add(
-                                    services,
-                                    service.getKey(),
-                                    service.getValue()
-                                            .valueStream()
-                                            .map(JsonNode::asText)
-                                            .toList()));
+                    .forEach(service -> add(
+                            services,
+                            service.getKey(),
+                            service.getValue()
+                                    .valueStream()
+                                    .map(JsonNode::asText)
+                                    .toList()));
         } else {
             JsonNode response =
-                    agent.getJson(
-                            "Error listing services for node",
-                            UrlQuery.path("/v1/catalog/node/", node));
+                    agent.getJson("Error listing services for node", UrlQuery.path("/v1/catalog/node/", node));
             if (!response.isNull()) {
                 for (NodeService service :
                         decode(response, CatalogNode.class).services().values()) {
@@ -132,8 +121,7 @@ public final class CatalogCommands {
             agent.warnIfFiltered();
         } else {
             var textTable = new TextTable(TextTable.WIDE);
-            services.forEach((name, tags) ->
-                    textTable.row(name, flags.isOn("tags") ? String.join(",", tags) : ""));
+            services.forEach((name, tags) -> textTable.row(name, flags.isOn("tags") ? String.join(",", tags) : ""));
             terminal.println(textTable.text());
         }
     }
@@ -144,8 +132,7 @@ public final class CatalogCommands {
 
     private static UrlQuery nodeMeta(Flags flags) {
         var urlQuery = new UrlQuery();
-        flags.all("node-meta")
-                .forEach(pair -> urlQuery.add("node-meta", pair.replaceFirst("=", ":")));
+        flags.all("node-meta").forEach(pair -> urlQuery.add("node-meta", pair.replaceFirst("=", ":")));
         return urlQuery;
     }
 }

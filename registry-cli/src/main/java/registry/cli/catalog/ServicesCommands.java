@@ -29,40 +29,25 @@ public final class ServicesCommands {
     private ServicesCommands() {}
 
     public static void register(Flags flags, Terminal terminal, AgentConnection agent) {
-        boolean hasServiceFlags =
-                Stream.of(
-                                "address",
-                                "id",
-                                "kind",
-                                "meta",
-                                "name",
-                                "port",
-                                "socket",
-                                "tag",
-                                "tagged-address")
-                        .anyMatch(flags::isGiven);
+        boolean hasServiceFlags = Stream.of(
+                        "address", "id", "kind", "meta", "name", "port", "socket", "tag", "tagged-address")
+                .anyMatch(flags::isGiven);
         if (!hasServiceFlags && flags.arguments().isEmpty()) {
-            throw new CommandException(
-                    "Service registration requires at least one argument or flags.");
+            throw new CommandException("Service registration requires at least one argument or flags.");
         }
         if (hasServiceFlags && !flags.arguments().isEmpty()) {
-            throw new CommandException(
-                    "Service registration accepts either definition files or service flags "
-                            + "(such as -name and -port), but not both.");
+            throw new CommandException("Service registration accepts either definition files or service flags "
+                    + "(such as -name and -port), but not both.");
         }
         List<JsonNode> bodies = new ArrayList<>();
         if (hasServiceFlags) {
             bodies.add(registrationFromFlags(flags));
         } else {
-            ConfigLoader.servicesIn(flags.arguments())
-                    .forEach(service -> bodies.add(registration(service)));
+            ConfigLoader.servicesIn(flags.arguments()).forEach(service -> bodies.add(registration(service)));
         }
         for (JsonNode body : bodies) {
             String name = body.path("Name").asText();
-            agent.putJson(
-                    "Error registering service \"%s\"".formatted(name),
-                    "/v1/agent/service/register",
-                    body);
+            agent.putJson("Error registering service \"%s\"".formatted(name), "/v1/agent/service/register", body);
             terminal.println("Registered service: " + name);
         }
     }
@@ -78,14 +63,13 @@ public final class ServicesCommands {
     }
 
     private static ObjectNode registrationFromFlags(Flags flags) {
-        ObjectNode body =
-                Json.mapper()
-                        .createObjectNode()
-                        .put("Name", flags.get("name"))
-                        .put("ID", flags.get("id"))
-                        .put("Address", flags.get("address"))
-                        .put("Kind", flags.get("kind"))
-                        .put("Port", Long.parseLong(flags.get("port", "0")));
+        ObjectNode body = Json.mapper()
+                .createObjectNode()
+                .put("Name", flags.get("name"))
+                .put("ID", flags.get("id"))
+                .put("Address", flags.get("address"))
+                .put("Kind", flags.get("kind"))
+                .put("Port", Long.parseLong(flags.get("port", "0")));
         if (flags.isGiven("socket")) {
             body.put("SocketPath", flags.get("socket"));
         }
@@ -100,8 +84,7 @@ public final class ServicesCommands {
             Matcher parts = TAGGED_ADDRESS.matcher(tagged);
             if (!parts.matches()) {
                 throw new CommandException(
-                        "Invalid tagged address \"%s\", expected tag=address:port"
-                                .formatted(tagged));
+                        "Invalid tagged address \"%s\", expected tag=address:port".formatted(tagged));
             }
             addresses
                     .putObject(parts.group(1))
@@ -114,19 +97,16 @@ public final class ServicesCommands {
     public static void deregister(Flags flags, Terminal terminal, AgentConnection agent) {
         String id = flags.get("id");
         if (id.isEmpty() && flags.arguments().isEmpty()) {
-            throw new CommandException(
-                    "Service deregistration requires at least one argument or -id.");
+            throw new CommandException("Service deregistration requires at least one argument or -id.");
         }
         if (!id.isEmpty() && !flags.arguments().isEmpty()) {
-            throw new CommandException(
-                    "Service deregistration requires arguments or -id, not both.");
+            throw new CommandException("Service deregistration requires arguments or -id, not both.");
         }
-        List<String> ids =
-                id.isEmpty()
-                        ? ConfigLoader.servicesIn(flags.arguments()).stream()
-                                .map(ServiceDefinition::id)
-                                .toList()
-                        : List.of(id);
+        List<String> ids = id.isEmpty()
+                ? ConfigLoader.servicesIn(flags.arguments()).stream()
+                        .map(ServiceDefinition::id)
+                        .toList()
+                : List.of(id);
         for (String each : ids) {
             agent.call(
                     "Error deregistering service \"%s\"".formatted(each),

@@ -40,12 +40,12 @@ import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 
 /**
- * The connection from a command to an agent. It is configured by the same flags and environment
- * variables as the Consul CLI, and reports failures in the same format.
+ * The connection from a command to an agent. It is configured by the same flags and environment variables as the Consul
+ * CLI, and reports failures in the same format.
  *
- * <p>All request methods throw a {@link CommandException} on a network error. Except for {@code
- * send} and {@code download}, they also throw it if the response status is not 200. In both cases,
- * the message starts with the method's {@code errorPrefix} argument.
+ * <p>All request methods throw a {@link CommandException} on a network error. Except for {@code send} and
+ * {@code download}, they also throw it if the response status is not 200. In both cases, the message starts with the
+ * method's {@code errorPrefix} argument.
  */
 public final class AgentConnection implements AutoCloseable {
     private static final String FILTERED_WARNING = "Results may be filtered by ACLs";
@@ -84,9 +84,8 @@ public final class AgentConnection implements AutoCloseable {
             String variable = "CONSUL_" + option.toUpperCase(Locale.ROOT);
             String value = flags.get(option, terminal.variable(variable));
             if (!List.of("", "default").contains(value)) {
-                throw new CommandException(
-                        "%s=%s: only \"default\" is supported"
-                                .formatted(flags.isGiven(option) ? "-" + option : variable, value));
+                throw new CommandException("%s=%s: only \"default\" is supported"
+                        .formatted(flags.isGiven(option) ? "-" + option : variable, value));
             }
         }
         var headers = new TreeMap<String, String>();
@@ -97,8 +96,7 @@ public final class AgentConnection implements AutoCloseable {
         String credentials = terminal.variable("CONSUL_HTTP_AUTH");
         if (!credentials.isEmpty()) {
             byte[] text =
-                    (credentials.contains(":") ? credentials : credentials + ":")
-                            .getBytes(StandardCharsets.UTF_8);
+                    (credentials.contains(":") ? credentials : credentials + ":").getBytes(StandardCharsets.UTF_8);
             headers.put("Authorization", "Basic " + Base64.getEncoder().encodeToString(text));
         }
         isAnonymous = token.isEmpty();
@@ -117,28 +115,24 @@ public final class AgentConnection implements AutoCloseable {
             return Files.readString(Path.of(file)).strip();
         } catch (IOException e) {
             throw new CommandException(
-                    "%s: error loading token file %s: %s"
-                            .formatted(CONNECT_FAILED, file, DurableFiles.reason(e)));
+                    "%s: error loading token file %s: %s".formatted(CONNECT_FAILED, file, DurableFiles.reason(e)));
         }
     }
 
     private ClientTls tls() {
         TlsFile ca = file("ca-file", "CONSUL_CACERT");
-        var files =
-                new TlsFiles(
-                        ca == null ? file("ca-path", "CONSUL_CAPATH") : ca,
-                        file("client-cert", "CONSUL_CLIENT_CERT"),
-                        file("client-key", "CONSUL_CLIENT_KEY"));
+        var files = new TlsFiles(
+                ca == null ? file("ca-path", "CONSUL_CAPATH") : ca,
+                file("client-cert", "CONSUL_CLIENT_CERT"),
+                file("client-key", "CONSUL_CLIENT_KEY"));
         if ((files.certificate() == null) != (files.key() == null)) {
-            throw new CommandException(
-                    CONNECT_FAILED + ": -client-cert and -client-key must be used together");
+            throw new CommandException(CONNECT_FAILED + ": -client-cert and -client-key must be used together");
         }
         return new ClientTls(
                 files,
                 isTrue("CONSUL_HTTP_SSL_VERIFY", true),
                 setting("tls-server-name", "CONSUL_TLS_SERVER_NAME"),
-                new ClientTls.Options(
-                        "-ca-file", "-client-cert", "-client-key", "-tls-server-name"));
+                new ClientTls.Options("-ca-file", "-client-cert", "-client-key", "-tls-server-name"));
     }
 
     /** Returns the value of a flag or, if it is missing or empty, that of the variable. */
@@ -157,8 +151,7 @@ public final class AgentConnection implements AutoCloseable {
         Boolean value = text.isEmpty() ? Boolean.valueOf(defaultValue) : GoBool.parse(text);
         if (value == null) {
             throw new CommandException(
-                    "%s: %s: \"%s\", expected true or false"
-                            .formatted(CONNECT_FAILED, variable, text));
+                    "%s: %s: \"%s\", expected true or false".formatted(CONNECT_FAILED, variable, text));
         }
         return value;
     }
@@ -180,9 +173,8 @@ public final class AgentConnection implements AutoCloseable {
         } catch (IllegalArgumentException e) {
             // The invalid address is reported below.
         }
-        throw new CommandException(
-                "%s: \"%s\": expected HOST:PORT, http://HOST:PORT, https://HOST:PORT or unix:///PATH"
-                        .formatted(CONNECT_FAILED, text));
+        throw new CommandException("%s: \"%s\": expected HOST:PORT, http://HOST:PORT, https://HOST:PORT or unix:///PATH"
+                .formatted(CONNECT_FAILED, text));
     }
 
     public JsonNode getJson(String errorPrefix, String path) {
@@ -203,8 +195,8 @@ public final class AgentConnection implements AutoCloseable {
     }
 
     /**
-     * Converts a response to a record or an array of records. Unknown fields are ignored, so that
-     * the responses of Consul and of newer agents can be read.
+     * Converts a response to a record or an array of records. Unknown fields are ignored, so that the responses of
+     * Consul and of newer agents can be read.
      *
      * @throws CommandException if the response is null or a field has the wrong type
      */
@@ -221,11 +213,11 @@ public final class AgentConnection implements AutoCloseable {
     }
 
     /**
-     * Sends a GET request and prints the response. With {@code -format=json}, the response is
-     * printed with all its fields. Otherwise it is decoded and passed to {@code formatter}.
+     * Sends a GET request and prints the response. With {@code -format=json}, the response is printed with all its
+     * fields. Otherwise it is decoded and passed to {@code formatter}.
      *
-     * @param path the API path. It may end with {@code #} and a JSON pointer that selects the part
-     *     to print as JSON, as in {@code /v1/agent/self#/Stats}.
+     * @param path the API path. It may end with {@code #} and a JSON pointer that selects the part to print as JSON, as
+     *     in {@code /v1/agent/self#/Stats}.
      */
     public <T> void show(String errorPrefix, String path, Class<T> type, Consumer<T> formatter) {
         String[] parts = path.split("#", 2);
@@ -247,40 +239,29 @@ public final class AgentConnection implements AutoCloseable {
     }
 
     /** Sends a request, and fails unless the status is 200. */
-    public Response call(
-            String errorPrefix, String method, String path, UrlQuery urlQuery, byte[] body) {
+    public Response call(String errorPrefix, String method, String path, UrlQuery urlQuery, byte[] body) {
         return requireOk(errorPrefix, send(errorPrefix, method, path, urlQuery, body));
     }
 
     /** Sends a request and returns the response regardless of its status. */
-    public Response send(
-            String errorPrefix, String method, String path, UrlQuery urlQuery, byte[] body) {
+    public Response send(String errorPrefix, String method, String path, UrlQuery urlQuery, byte[] body) {
         return send(errorPrefix, method, path, urlQuery, body, REQUEST_TIMEOUT);
     }
 
     public Response send(
-            String errorPrefix,
-            String method,
-            String path,
-            UrlQuery urlQuery,
-            byte[] body,
-            Duration timeout) {
+            String errorPrefix, String method, String path, UrlQuery urlQuery, byte[] body, Duration timeout) {
         Exchange sent = (to, target) -> to.send(method, target, body, timeout);
         return exchange(errorPrefix, method, path, urlQuery, sent);
     }
 
-    /**
-     * Streams the response body to {@code to} if the status is 200. Returns the response regardless
-     * of its status.
-     */
+    /** Streams the response body to {@code to} if the status is 200. Returns the response regardless of its status. */
     public Response download(String errorPrefix, String path, UrlQuery urlQuery, OutputStream to) {
-        return exchange(
-                errorPrefix, "GET", path, urlQuery, (from, target) -> from.download(target, to));
+        return exchange(errorPrefix, "GET", path, urlQuery, (from, target) -> from.download(target, to));
     }
 
     /**
-     * Streams the response body to {@code to} until the agent ends the response. There is no read
-     * timeout. Fails unless the status is 200.
+     * Streams the response body to {@code to} until the agent ends the response. There is no read timeout. Fails unless
+     * the status is 200.
      */
     public Response follow(String errorPrefix, String path, UrlQuery urlQuery, OutputStream to) {
         Exchange followed = (from, target) -> from.follow(target, to);
@@ -294,14 +275,11 @@ public final class AgentConnection implements AutoCloseable {
     }
 
     private interface Exchange {
-        Response with(RegistryClient client, String target)
-                throws IOException, InterruptedException;
+        Response with(RegistryClient client, String target) throws IOException, InterruptedException;
     }
 
-    private Response exchange(
-            String errorPrefix, String method, String path, UrlQuery urlQuery, Exchange exchange) {
-        urlQuery.addIfNotEmpty("dc", flags.get("datacenter"))
-                .addIf(flags.isOn("stale"), "stale", "");
+    private Response exchange(String errorPrefix, String method, String path, UrlQuery urlQuery, Exchange exchange) {
+        urlQuery.addIfNotEmpty("dc", flags.get("datacenter")).addIf(flags.isOn("stale"), "stale", "");
         String target = path + urlQuery.encoded();
         RegistryClient agent = client();
         try {
@@ -312,10 +290,8 @@ public final class AgentConnection implements AutoCloseable {
         } catch (IOException e) {
             String verb = method.charAt(0) + method.substring(1).toLowerCase(Locale.ROOT);
             URI to = agent.agent();
-            String cause =
-                    reason(e, to) + (e instanceof ConnectException ? CONNECTION_REFUSED_HINT : "");
-            throw new CommandException(
-                    "%s: %s \"%s%s\": %s".formatted(errorPrefix, verb, to, target, cause));
+            String cause = reason(e, to) + (e instanceof ConnectException ? CONNECTION_REFUSED_HINT : "");
+            throw new CommandException("%s: %s \"%s%s\": %s".formatted(errorPrefix, verb, to, target, cause));
         }
     }
 
@@ -363,18 +339,13 @@ public final class AgentConnection implements AutoCloseable {
     }
 
     /**
-     * Returns the response if its status is 200. Otherwise throws a {@code CommandException}, whose
-     * message includes advice for common errors.
+     * Returns the response if its status is 200. Otherwise throws a {@code CommandException}, whose message includes
+     * advice for common errors.
      */
     public Response requireOk(String errorPrefix, Response response) {
         if (response.status() != 200) {
-            throw new CommandException(
-                    "%s: Unexpected response code: %d (%s)%s"
-                            .formatted(
-                                    errorPrefix,
-                                    response.status(),
-                                    response.text(),
-                                    advice(response)));
+            throw new CommandException("%s: Unexpected response code: %d (%s)%s"
+                    .formatted(errorPrefix, response.status(), response.text(), advice(response)));
         }
         return response;
     }
@@ -412,8 +383,8 @@ public final class AgentConnection implements AutoCloseable {
     }
 
     /**
-     * Describes a network failure. Lookup failures, timeouts, refused connections and unexpected
-     * end of file use the same text as Go. Other failures keep the exception's message.
+     * Describes a network failure. Lookup failures, timeouts, refused connections and unexpected end of file use the
+     * same text as Go. Other failures keep the exception's message.
      */
     public static String reason(IOException failure, URI agent) {
         if (agent.getScheme().equals("unix") && failure instanceof ConnectException) {
@@ -424,12 +395,12 @@ public final class AgentConnection implements AutoCloseable {
         int port = url.port();
         return switch (failure) {
             case UnknownHostException e -> "dial tcp: lookup %s: no such host".formatted(host);
-            case SocketTimeoutException e when SystemError.CONNECT_TIMEOUT.matches(e) ->
-                    "dial tcp %s:%d: i/o timeout".formatted(resolveAddress(host), port);
+            case SocketTimeoutException e
+            when SystemError.CONNECT_TIMEOUT.matches(e) ->
+                "dial tcp %s:%d: i/o timeout".formatted(resolveAddress(host), port);
             case SocketTimeoutException e -> "context deadline exceeded";
             case ConnectException e ->
-                    "dial tcp %s:%d: connect: connection refused"
-                            .formatted(resolveAddress(host), port);
+                "dial tcp %s:%d: connect: connection refused".formatted(resolveAddress(host), port);
             case EOFException e -> "EOF";
             default -> String.valueOf(failure.getMessage());
         };

@@ -15,18 +15,14 @@ import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
 
-/**
- * The {@code registry keygen} and {@code registry keyring} commands, which manage gossip encryption
- * keys.
- */
+/** The {@code registry keygen} and {@code registry keyring} commands, which manage gossip encryption keys. */
 public final class KeyringCommands {
     private static final int KEY_BYTES = 32;
     private static final String PATH = "/v1/operator/keyring";
-    private static final List<Change> CHANGES =
-            List.of(
-                    new Change("install", "POST", "Installing new gossip encryption key..."),
-                    new Change("use", "PUT", "Changing primary gossip encryption key..."),
-                    new Change("remove", "DELETE", "Removing gossip encryption key..."));
+    private static final List<Change> CHANGES = List.of(
+            new Change("install", "POST", "Installing new gossip encryption key..."),
+            new Change("use", "PUT", "Changing primary gossip encryption key..."),
+            new Change("remove", "DELETE", "Removing gossip encryption key..."));
 
     private KeyringCommands() {}
 
@@ -45,8 +41,9 @@ public final class KeyringCommands {
     }
 
     public static void run(Flags flags, Terminal terminal, AgentConnection agent) {
-        List<Change> changes =
-                CHANGES.stream().filter(change -> !flags.get(change.flag()).isEmpty()).toList();
+        List<Change> changes = CHANGES.stream()
+                .filter(change -> !flags.get(change.flag()).isEmpty())
+                .toList();
         boolean lists = flags.isOn("list") || flags.isOn("list-primary");
         if (changes.size() + (lists ? 1 : 0) > 1) {
             throw new CommandException("Only a single action is allowed");
@@ -55,16 +52,11 @@ public final class KeyringCommands {
             throw CommandException.usageError("");
         }
         if (flags.isOn("local-only") && !lists) {
-            throw new CommandException(
-                    "Error validating local-only: local-only can only be set for list requests");
+            throw new CommandException("Error validating local-only: local-only can only be set for list requests");
         }
-        var urlQuery =
-                new UrlQuery()
-                        .addIf(
-                                flags.isGiven("relay-factor"),
-                                "relay-factor",
-                                flags.get("relay-factor"))
-                        .addIf(flags.isOn("local-only"), "local-only", "true");
+        var urlQuery = new UrlQuery()
+                .addIf(flags.isGiven("relay-factor"), "relay-factor", flags.get("relay-factor"))
+                .addIf(flags.isOn("local-only"), "local-only", "true");
         if (lists) {
             list(flags, terminal, agent, urlQuery);
         } else {
@@ -72,14 +64,12 @@ public final class KeyringCommands {
             terminal.println("==> " + change.notice());
             byte[] key = Json.write(Map.of("Key", flags.get(change.flag())));
             // Look them up first, because the change can make them unreachable.
-            List<String> unchanged =
-                    change.flag().equals("install") ? List.of() : otherDatacenters(agent);
+            List<String> unchanged = change.flag().equals("install") ? List.of() : otherDatacenters(agent);
             agent.call("error", change.method(), PATH, urlQuery, key);
             if (!unchanged.isEmpty()) {
-                terminal.printError(
-                        ("Warning: The keys of other datacenters are unchanged: %s. If they share "
-                                        + "this datacenter's key, run each step of the rotation there too.")
-                                .formatted(String.join(", ", unchanged)));
+                terminal.printError(("Warning: The keys of other datacenters are unchanged: %s. If they share "
+                                + "this datacenter's key, run each step of the rotation there too.")
+                        .formatted(String.join(", ", unchanged)));
             }
         }
     }
@@ -92,21 +82,17 @@ public final class KeyringCommands {
                 .toList();
     }
 
-    private static void list(
-            Flags flags, Terminal terminal, AgentConnection agent, UrlQuery urlQuery) {
+    private static void list(Flags flags, Terminal terminal, AgentConnection agent, UrlQuery urlQuery) {
         if (flags.isJson()) {
             terminal.printJson(agent.getJson("error", PATH, urlQuery));
             return;
         }
         terminal.println("==> Gathering installed encryption keys...");
-        for (KeyringPool pool :
-                decode(agent.getJson("error", PATH, urlQuery), KeyringPool[].class)) {
+        for (KeyringPool pool : decode(agent.getJson("error", PATH, urlQuery), KeyringPool[].class)) {
             terminal.println("");
             terminal.println(pool.wan() ? "WAN:" : pool.datacenter() + " (LAN):");
-            Map<String, Integer> keys =
-                    flags.isOn("list-primary") ? pool.primaryKeys() : pool.keys();
-            keys.forEach((key, holders) ->
-                    terminal.println("  %s [%s/%s]".formatted(key, holders, pool.numNodes())));
+            Map<String, Integer> keys = flags.isOn("list-primary") ? pool.primaryKeys() : pool.keys();
+            keys.forEach((key, holders) -> terminal.println("  %s [%s/%s]".formatted(key, holders, pool.numNodes())));
         }
     }
 }

@@ -23,15 +23,11 @@ import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.net.IpAddresses;
 
-/**
- * The {@code members}, {@code join}, {@code leave}, {@code force-leave}, {@code event} and {@code
- * exec} commands.
- */
+/** The {@code members}, {@code join}, {@code leave}, {@code force-leave}, {@code event} and {@code exec} commands. */
 public final class MemberCommands {
     private static final String ALL_SEGMENTS = "_all";
     private static final int EXIT_NO_MATCH = 2;
-    private static final List<String> STATUSES =
-            List.of("none", "alive", "leaving", "left", "failed");
+    private static final List<String> STATUSES = List.of("none", "alive", "leaving", "left", "failed");
 
     private MemberCommands() {}
 
@@ -39,15 +35,13 @@ public final class MemberCommands {
         Pattern status = status(flags.get("status", ".*"));
         String segment = flags.get("segment", ALL_SEGMENTS);
         boolean wan = flags.isOn("wan");
-        var urlQuery =
-                new UrlQuery()
-                        .addIf(wan, "wan", "1")
-                        .addIfNotEmpty("filter", flags.get("filter"))
-                        .addIf(!wan || flags.isGiven("segment"), "segment", segment);
+        var urlQuery = new UrlQuery()
+                .addIf(wan, "wan", "1")
+                .addIfNotEmpty("filter", flags.get("filter"))
+                .addIf(!wan || flags.isGiven("segment"), "segment", segment);
         List<Member> found = new ArrayList<>();
         List<JsonNode> foundJson = new ArrayList<>();
-        for (JsonNode json :
-                agent.getJson("Error retrieving members", "/v1/agent/members", urlQuery)) {
+        for (JsonNode json : agent.getJson("Error retrieving members", "/v1/agent/members", urlQuery)) {
             Member member = decode(json, Member.class);
             if (status.matcher(status(member)).matches()) {
                 found.add(member);
@@ -63,8 +57,7 @@ public final class MemberCommands {
         }
         if (!flags.isJson()) {
             boolean detailed = flags.isOn("detailed");
-            String header =
-                    "Node Address Status " + (detailed ? "Tags" : "Type Build Protocol DC Segment");
+            String header = "Node Address Status " + (detailed ? "Tags" : "Type Build Protocol DC Segment");
             var textTable = new TextTable(2).row(header.split(" ", -1));
             found.sort(Comparator.comparing(Member::name));
             found.forEach(member -> textTable.row(cells(member, segment, detailed)));
@@ -77,8 +70,7 @@ public final class MemberCommands {
      *
      * @param lines the header, followed by one line for each element of {@code members}
      */
-    private static void printWithColoredStatus(
-            List<String> lines, List<Member> members, Terminal terminal) {
+    private static void printWithColoredStatus(List<String> lines, List<Member> members, Terminal terminal) {
         terminal.println(lines.getFirst());
         int statusColumn = lines.getFirst().indexOf("Status");
         for (int i = 0; i < members.size(); i++) {
@@ -93,13 +85,9 @@ public final class MemberCommands {
         try {
             return Pattern.compile(filter);
         } catch (PatternSyntaxException e) {
-            String reason =
-                    e.getDescription().startsWith("Unclosed group")
-                            ? "missing closing )"
-                            : e.getDescription();
+            String reason = e.getDescription().startsWith("Unclosed group") ? "missing closing )" : e.getDescription();
             throw new CommandException(
-                    "Failed to compile status regexp: error parsing regexp: %s: `%s`"
-                            .formatted(reason, filter));
+                    "Failed to compile status regexp: error parsing regexp: %s: `%s`".formatted(reason, filter));
         }
     }
 
@@ -112,9 +100,7 @@ public final class MemberCommands {
         var tags = new TreeMap<>(member.tags());
         String role = tags.getOrDefault("role", "");
         if (tags.getOrDefault("segment", "").isEmpty()) {
-            tags.put(
-                    "segment",
-                    segment.equals(ALL_SEGMENTS) && role.equals("consul") ? "<all>" : "<default>");
+            tags.put("segment", segment.equals(ALL_SEGMENTS) && role.equals("consul") ? "<all>" : "<default>");
         }
         String address = IpAddresses.withPort(member.addr(), member.port());
         String name = member.name();
@@ -169,8 +155,7 @@ public final class MemberCommands {
     public static void leave(Flags flags, Terminal terminal, AgentConnection agent) {
         if (!flags.arguments().isEmpty()) {
             throw CommandException.usageErrorOnStdout(
-                    "Error found unexpected args: [%s]"
-                            .formatted(String.join(" ", flags.arguments())));
+                    "Error found unexpected args: [%s]".formatted(String.join(" ", flags.arguments())));
         }
         agent.call("Error leaving", "PUT", "/v1/agent/leave", new UrlQuery());
         terminal.println("Graceful leave complete");
@@ -178,8 +163,7 @@ public final class MemberCommands {
 
     public static void forceLeave(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().size() != 1) {
-            throw CommandException.usageError(
-                    "A single node name must be specified to force leave.");
+            throw CommandException.usageError("A single node name must be specified to force leave.");
         }
         agent.call(
                 "Error force leaving",
@@ -199,20 +183,18 @@ public final class MemberCommands {
         for (String filter : List.of("node", "service", "tag")) {
             urlQuery.addIfNotEmpty(filter, flags.get(filter));
         }
-        Response fired =
-                agent.call(
-                        "Error firing event",
-                        "PUT",
-                        UrlQuery.path("/v1/event/fire/", flags.get("name")),
-                        urlQuery,
-                        flags.argument().getBytes(StandardCharsets.UTF_8));
+        Response fired = agent.call(
+                "Error firing event",
+                "PUT",
+                UrlQuery.path("/v1/event/fire/", flags.get("name")),
+                urlQuery,
+                flags.argument().getBytes(StandardCharsets.UTF_8));
         terminal.println("Event ID: " + decode(fired.body(), UserEvent.class).id());
     }
 
     /**
-     * Implements {@code registry exec}, which never executes the given command. Remote execution is
-     * always disabled, as it is by default in Consul, so the output reports that zero nodes
-     * responded.
+     * Implements {@code registry exec}, which never executes the given command. Remote execution is always disabled, as
+     * it is by default in Consul, so the output reports that zero nodes responded.
      */
     public static void exec(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.arguments().isEmpty()) {

@@ -32,34 +32,21 @@ public final class OperatorCommands {
     private OperatorCommands() {}
 
     public static void autopilotConfig(Flags flags, Terminal terminal, AgentConnection agent) {
-        agent.show(
-                "Error querying Autopilot configuration",
-                AUTOPILOT,
-                AutopilotConfig.class,
-                config -> {
-                    terminal.println("CleanupDeadServers = " + config.cleanupDeadServers());
-                    terminal.println(
-                            "LastContactThreshold = "
-                                    + GoDuration.format(config.lastContactThreshold()));
-                    terminal.println(
-                            "MaxTrailingLogs = " + Long.toUnsignedString(config.maxTrailingLogs()));
-                    terminal.println("MinQuorum = " + Long.toUnsignedString(config.minQuorum()));
-                    terminal.println(
-                            "ServerStabilizationTime = "
-                                    + GoDuration.format(config.serverStabilizationTime()));
-                    terminal.println(
-                            "RedundancyZoneTag = " + new TextNode(config.redundancyZoneTag()));
-                    terminal.println(
-                            "DisableUpgradeMigration = " + config.disableUpgradeMigration());
-                    terminal.println(
-                            "UpgradeVersionTag = " + new TextNode(config.upgradeVersionTag()));
-                });
+        agent.show("Error querying Autopilot configuration", AUTOPILOT, AutopilotConfig.class, config -> {
+            terminal.println("CleanupDeadServers = " + config.cleanupDeadServers());
+            terminal.println("LastContactThreshold = " + GoDuration.format(config.lastContactThreshold()));
+            terminal.println("MaxTrailingLogs = " + Long.toUnsignedString(config.maxTrailingLogs()));
+            terminal.println("MinQuorum = " + Long.toUnsignedString(config.minQuorum()));
+            terminal.println("ServerStabilizationTime = " + GoDuration.format(config.serverStabilizationTime()));
+            terminal.println("RedundancyZoneTag = " + new TextNode(config.redundancyZoneTag()));
+            terminal.println("DisableUpgradeMigration = " + config.disableUpgradeMigration());
+            terminal.println("UpgradeVersionTag = " + new TextNode(config.upgradeVersionTag()));
+        });
     }
 
     /** Updates the Autopilot settings given by flags and preserves the others. */
     public static void changeAutopilot(Flags flags, Terminal terminal, AgentConnection agent) {
-        var config =
-                (ObjectNode) agent.getJson("Error querying Autopilot configuration", AUTOPILOT);
+        var config = (ObjectNode) agent.getJson("Error querying Autopilot configuration", AUTOPILOT);
         long index = decode(config, AutopilotConfig.class).modifyIndex();
         for (String flag : flags.given().keySet()) {
             String field = fieldName(flag);
@@ -71,12 +58,7 @@ public final class OperatorCommands {
             }
         }
         var urlQuery = new UrlQuery().add("cas", Long.toString(index));
-        if (!agent.call(
-                        "Error setting Autopilot configuration",
-                        "PUT",
-                        AUTOPILOT,
-                        urlQuery,
-                        Json.write(config))
+        if (!agent.call("Error setting Autopilot configuration", "PUT", AUTOPILOT, urlQuery, Json.write(config))
                 .text()
                 .contains("true")) {
             terminal.println("Configuration could not be atomically updated, please try again");
@@ -93,21 +75,16 @@ public final class OperatorCommands {
     }
 
     public static void autopilotState(Flags flags, Terminal terminal, AgentConnection agent) {
-        agent.show(
-                "Error querying Autopilot state",
-                AUTOPILOT_STATE,
-                AutopilotState.class,
-                state -> {
-                    terminal.println("Healthy:                      " + state.healthy());
-                    terminal.println("Failure Tolerance:            " + state.failureTolerance());
-                    terminal.println(
-                            "Optimistic Failure Tolerance: " + state.optimisticFailureTolerance());
-                    terminal.println("Leader:                       " + state.leader());
-                    terminal.println("Voters:");
-                    state.voters().forEach(voter -> terminal.println("   " + voter));
-                    terminal.println("Servers:");
-                    state.servers().values().forEach(server -> print(server, terminal));
-                });
+        agent.show("Error querying Autopilot state", AUTOPILOT_STATE, AutopilotState.class, state -> {
+            terminal.println("Healthy:                      " + state.healthy());
+            terminal.println("Failure Tolerance:            " + state.failureTolerance());
+            terminal.println("Optimistic Failure Tolerance: " + state.optimisticFailureTolerance());
+            terminal.println("Leader:                       " + state.leader());
+            terminal.println("Voters:");
+            state.voters().forEach(voter -> terminal.println("   " + voter));
+            terminal.println("Servers:");
+            state.servers().values().forEach(server -> print(server, terminal));
+        });
     }
 
     private static void print(AutopilotState.Server server, Terminal terminal) {
@@ -125,31 +102,24 @@ public final class OperatorCommands {
     }
 
     public static void listPeers(Flags flags, Terminal terminal, AgentConnection agent) {
-        JsonNode configuration =
-                agent.getJson(
-                        "Error getting peers: Failed to retrieve raft configuration",
-                        "/v1/operator/raft/configuration");
+        JsonNode configuration = agent.getJson(
+                "Error getting peers: Failed to retrieve raft configuration", "/v1/operator/raft/configuration");
         // The Autopilot state provides each server's log index. This request fails if there is no
         // leader, in which case the table is printed without indexes.
-        Response response =
-                agent.send(
-                        "Error getting peers", "GET", AUTOPILOT_STATE, new UrlQuery(), new byte[0]);
+        Response response = agent.send("Error getting peers", "GET", AUTOPILOT_STATE, new UrlQuery(), new byte[0]);
         if (flags.isJson()) {
             terminal.printJson(configuration);
             return;
         }
         Optional<AutopilotState> state =
-                response.isOk()
-                        ? Optional.of(decode(response.body(), AutopilotState.class))
-                        : Optional.empty();
+                response.isOk() ? Optional.of(decode(response.body(), AutopilotState.class)) : Optional.empty();
         long leader = state.map(known -> lastIndex(known, known.leader())).orElse(0L);
-        var textTable =
-                new TextTable(2)
-                        .row(
-                                "Node", "ID",
-                                "Address", "State",
-                                "Voter", "RaftProtocol",
-                                "Commit Index", "Trails Leader By");
+        var textTable = new TextTable(2)
+                .row(
+                        "Node", "ID",
+                        "Address", "State",
+                        "Voter", "RaftProtocol",
+                        "Commit Index", "Trails Leader By");
         for (RaftServer server : decode(configuration, RaftConfiguration.class).servers()) {
             long index = state.map(each -> lastIndex(each, server.id())).orElse(0L);
             boolean known = index > 0 && leader > 0;
@@ -175,18 +145,14 @@ public final class OperatorCommands {
 
     public static void removeRaftPeer(Flags flags, Terminal terminal, AgentConnection agent) {
         if (flags.get("address").isEmpty() && flags.get("id").isEmpty()) {
-            throw new CommandException(
-                    REMOVE_FAILED + ": an address or id is required for the peer to remove");
+            throw new CommandException(REMOVE_FAILED + ": an address or id is required for the peer to remove");
         }
         if (!flags.get("address").isEmpty() && !flags.get("id").isEmpty()) {
             throw new CommandException(REMOVE_FAILED + ": cannot give both an address and id");
         }
         String selector = flags.get("id").isEmpty() ? "address" : "id";
         agent.call(
-                REMOVE_FAILED,
-                "DELETE",
-                "/v1/operator/raft/peer",
-                new UrlQuery().add(selector, flags.get(selector)));
+                REMOVE_FAILED, "DELETE", "/v1/operator/raft/peer", new UrlQuery().add(selector, flags.get(selector)));
         terminal.println("Removed peer with %s \"%s\"".formatted(selector, flags.get(selector)));
     }
 
@@ -198,22 +164,15 @@ public final class OperatorCommands {
     }
 
     public static void usage(Flags flags, Terminal terminal, AgentConnection agent) {
-        agent.show(
-                "Error fetching usage",
-                "/v1/operator/usage#/Usage",
-                OperatorUsage.class,
-                response -> {
-                    var textTable =
-                            new TextTable(2)
-                                    .row("Datacenter", "Nodes", "Services", "Service instances");
-                    response.usage()
-                            .forEach((datacenter, counts) ->
-                                    textTable.row(
-                                            datacenter,
-                                            String.valueOf(counts.nodes()),
-                                            String.valueOf(counts.services()),
-                                            String.valueOf(counts.serviceInstances())));
-                    terminal.println(textTable.text());
-                });
+        agent.show("Error fetching usage", "/v1/operator/usage#/Usage", OperatorUsage.class, response -> {
+            var textTable = new TextTable(2).row("Datacenter", "Nodes", "Services", "Service instances");
+            response.usage()
+                    .forEach((datacenter, counts) -> textTable.row(
+                            datacenter,
+                            String.valueOf(counts.nodes()),
+                            String.valueOf(counts.services()),
+                            String.valueOf(counts.serviceInstances())));
+            terminal.println(textTable.text());
+        });
     }
 }

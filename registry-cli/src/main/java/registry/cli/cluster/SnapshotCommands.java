@@ -51,30 +51,25 @@ public final class SnapshotCommands {
 
     private SnapshotCommands() {}
 
-    public static void save(Flags flags, Terminal terminal, AgentConnection agent)
-            throws IOException {
+    public static void save(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         Path file = withSuffixes(file(flags), flags, agent);
         String format = flags.get("format", "registry");
         if (!format.equals("registry") && !format.equals("consul")) {
-            throw new CommandException(
-                    "Invalid -format \"%s\", expected registry or consul".formatted(format));
+            throw new CommandException("Invalid -format \"%s\", expected registry or consul".formatted(format));
         }
         Path partial = Path.of(file + ".unverified");
         long index;
         List<String> warnings = List.of();
-        try (var _ =
-                Progress.start(
-                        terminal, () -> "Saving snapshot: " + size(partial.toFile().length()))) {
+        try (var _ = Progress.start(
+                terminal, () -> "Saving snapshot: " + size(partial.toFile().length()))) {
             try (OutputStream out = new BufferedOutputStream(PrivateFiles.create(partial))) {
-                Response response =
-                        agent.download(SAVE_FAILED, "/v1/snapshot", new UrlQuery(), out);
+                Response response = agent.download(SAVE_FAILED, "/v1/snapshot", new UrlQuery(), out);
                 agent.requireOk(SAVE_FAILED, response);
             }
             try (InputStream in = Files.newInputStream(partial)) {
                 index = SnapshotArchive.inspect(in).info().index();
             } catch (IOException e) {
-                throw new CommandException(
-                        "Error verifying snapshot file: " + DurableFiles.explain(e));
+                throw new CommandException("Error verifying snapshot file: " + DurableFiles.explain(e));
             }
             if (format.equals("consul")) {
                 warnings = convertToConsulFormat(partial);
@@ -97,15 +92,12 @@ public final class SnapshotCommands {
         List<String> names = List.of(flags.get("append-filename").split(",", -1));
         String suffix = names.contains("version") ? "-" + ConsulVersion.TEXT : "";
         if (names.contains("dc")) {
-            suffix +=
-                    "-"
-                            + agent.getJson(SAVE_FAILED, "/v1/agent/self")
-                                    .at("/Config/Datacenter")
-                                    .asText();
+            suffix += "-"
+                    + agent.getJson(SAVE_FAILED, "/v1/agent/self")
+                            .at("/Config/Datacenter")
+                            .asText();
         }
-        return Path.of(
-                file.toString()
-                        .replaceFirst("(\\.[^./]*)?$", Matcher.quoteReplacement(suffix) + "$0"));
+        return Path.of(file.toString().replaceFirst("(\\.[^./]*)?$", Matcher.quoteReplacement(suffix) + "$0"));
     }
 
     private static List<String> convertToConsulFormat(Path file) throws IOException {
@@ -123,16 +115,14 @@ public final class SnapshotCommands {
         }
     }
 
-    public static void restore(Flags flags, Terminal terminal, AgentConnection agent)
-            throws IOException {
+    public static void restore(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         Path file = existingFile(flags);
         // This route needs no permission, and fails if ACLs are disabled.
         if (agent.send(RESTORE_FAILED, "GET", "/v1/acl/replication", new UrlQuery(), new byte[0])
                 .isOk()) {
-            terminal.printError(
-                    "Warning: A restore deletes the ACL tokens that were created after the snapshot, "
-                            + "and revives those that were revoked since. This also applies to every "
-                            + "datacenter that replicates ACLs from this one.");
+            terminal.printError("Warning: A restore deletes the ACL tokens that were created after the snapshot, "
+                    + "and revives those that were revoked since. This also applies to every "
+                    + "datacenter that replicates ACLs from this one.");
         }
         String report = "";
         try (var _ = Progress.start(terminal, () -> "Restoring snapshot")) {
@@ -159,13 +149,11 @@ public final class SnapshotCommands {
                 : agent.upload(RESTORE_FAILED, "/v1/snapshot", from).text().strip();
     }
 
-    private static String restoreDirectory(
-            AgentConnection agent, Path directory, String datacenter) {
+    private static String restoreDirectory(AgentConnection agent, Path directory, String datacenter) {
         try {
             if (!ConsulState.isAt(directory)) {
                 throw new CommandException(
-                        "%s: %s is not the data directory of a Consul server"
-                                .formatted(RESTORE_FAILED, directory));
+                        "%s: %s is not the data directory of a Consul server".formatted(RESTORE_FAILED, directory));
             }
             ConsulState.Imported imported = ConsulState.open(directory).convert(datacenter);
             upload(agent, imported::writeTo);
@@ -176,8 +164,8 @@ public final class SnapshotCommands {
     }
 
     /**
-     * Converts a server's internal Raft snapshot to a snapshot archive. The internal snapshot has a
-     * different format and contains additional data.
+     * Converts a server's internal Raft snapshot to a snapshot archive. The internal snapshot has a different format
+     * and contains additional data.
      */
     private static void convert(Path raftSnapshot, OutputStream out) throws IOException {
         State state;
@@ -233,27 +221,19 @@ public final class SnapshotCommands {
                 SnapshotMeta meta = state.meta();
                 sizes = state.sizes();
                 meshServices = state.meshServices();
-                long size =
-                        Files.isDirectory(file)
-                                ? sizes.stream().mapToLong(StateCodec.Size::bytes).sum()
-                                : Files.size(file);
-                header =
-                        header(meta.id(), size, meta.index(), meta.term(), meta.version())
-                                .put("MadeBy", "Consul");
+                long size = Files.isDirectory(file)
+                        ? sizes.stream().mapToLong(StateCodec.Size::bytes).sum()
+                        : Files.size(file);
+                header = header(meta.id(), size, meta.index(), meta.term(), meta.version())
+                        .put("MadeBy", "Consul");
             } else {
                 try (InputStream in = DurableFiles.open(file)) {
                     SnapshotArchive.Contents contents =
                             SnapshotArchive.verify(in, Fsm.TABLES, Features.SUPPORTED_LEVEL);
                     ArchiveInfo info = contents.info();
                     sizes = contents.tables();
-                    header =
-                            header(
-                                            info.id(),
-                                            Files.size(file),
-                                            info.index(),
-                                            info.term(),
-                                            info.version())
-                                    .put("Cluster", info.clusterId());
+                    header = header(info.id(), Files.size(file), info.index(), info.term(), info.version())
+                            .put("Cluster", info.clusterId());
                 }
             }
         } catch (IOException e) {
@@ -263,41 +243,33 @@ public final class SnapshotCommands {
         if (!meshServices.isEmpty()) {
             terminal.printError(
                     "\nWarning: these proxies and gateways will not work, because registry has no service mesh:");
-            meshServices.forEach((kind, names) ->
-                    terminal.printError("  " + kind + ": " + String.join(", ", names)));
+            meshServices.forEach((kind, names) -> terminal.printError("  " + kind + ": " + String.join(", ", names)));
             terminal.printError("Take their services out of the mesh before you migrate.");
         }
     }
 
-    private static void printSummary(
-            ObjectNode header, List<StateCodec.Size> sizes, Flags flags, Terminal terminal) {
-        List<StateCodec.Size> tables =
-                sizes.stream()
-                        .filter(table -> table.rows() > 0)
-                        .sorted(Comparator.comparingLong(StateCodec.Size::bytes).reversed())
-                        .toList();
+    private static void printSummary(ObjectNode header, List<StateCodec.Size> sizes, Flags flags, Terminal terminal) {
+        List<StateCodec.Size> tables = sizes.stream()
+                .filter(table -> table.rows() > 0)
+                .sorted(Comparator.comparingLong(StateCodec.Size::bytes).reversed())
+                .toList();
         long totalSize = tables.stream().mapToLong(StateCodec.Size::bytes).sum();
         if (flags.isJson()) {
             ObjectNode json = Json.mapper().createObjectNode().set("Meta", header);
             ArrayNode stats = json.putArray("Stats");
-            tables.forEach(table ->
-                    stats.addObject()
-                            .put("Name", table.table())
-                            .put("Sum", table.bytes())
-                            .put("Count", table.rows()));
+            tables.forEach(table -> stats.addObject()
+                    .put("Name", table.table())
+                    .put("Sum", table.bytes())
+                    .put("Count", table.rows()));
             terminal.printJson(json.put("TotalSize", totalSize));
             return;
         }
         var headerText = new TextTable(TextTable.WIDE);
-        header.forEachEntry((name, value) ->
-                headerText.row(name.equals("MadeBy") ? "Made by" : name, value.asText()));
+        header.forEachEntry((name, value) -> headerText.row(name.equals("MadeBy") ? "Made by" : name, value.asText()));
         var statsText =
-                new TextTable(TextTable.WIDE)
-                        .row(" Type", "Count", "Size")
-                        .row(" ----", "----", "----");
-        tables.forEach(table ->
-                statsText.row(
-                        " " + table.table(), Integer.toString(table.rows()), size(table.bytes())));
+                new TextTable(TextTable.WIDE).row(" Type", "Count", "Size").row(" ----", "----", "----");
+        tables.forEach(
+                table -> statsText.row(" " + table.table(), Integer.toString(table.rows()), size(table.bytes())));
         statsText.row(" ----", "----", "----").row(" Total", "", size(totalSize));
         terminal.println(headerText.text() + "\n\n\n" + statsText.text());
     }
@@ -341,20 +313,17 @@ public final class SnapshotCommands {
         Path file = file(flags);
         if (!Files.exists(file)) {
             throw new CommandException(
-                    "Error opening snapshot file: open %s: no such file or directory"
-                            .formatted(file));
+                    "Error opening snapshot file: open %s: no such file or directory".formatted(file));
         }
         return file;
     }
 
     /** Runs {@code registry import}, which imports a Consul snapshot or data directory. */
-    public static void importAll(Flags flags, Terminal terminal, AgentConnection agent)
-            throws IOException {
+    public static void importAll(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         Path path = existingFile(flags);
         boolean hasState = ConsulState.isAt(path);
         if (!hasState && !ConsulAgentStateReader.existsIn(path)) {
-            throw new CommandException(
-                    "%s: no Consul data found in %s".formatted(IMPORT_FAILED, path));
+            throw new CommandException("%s: no Consul data found in %s".formatted(IMPORT_FAILED, path));
         }
         if (hasState) {
             String report;
@@ -371,12 +340,12 @@ public final class SnapshotCommands {
         }
     }
 
-    private static void register(
-            Terminal terminal, AgentConnection agent, String kind, List<ObjectNode> bodies) {
+    private static void register(Terminal terminal, AgentConnection agent, String kind, List<ObjectNode> bodies) {
         int registered = 0;
         for (ObjectNode body : bodies) {
             try {
-                if (kind.equals("check") && HealthCheck.isMaintenance(body.path("ID").asText())) {
+                if (kind.equals("check")
+                        && HealthCheck.isMaintenance(body.path("ID").asText())) {
                     enableMaintenance(agent, body);
                 } else {
                     agent.putJson(IMPORT_FAILED, "/v1/agent/%s/register".formatted(kind), body);
@@ -395,9 +364,7 @@ public final class SnapshotCommands {
         agent.call(
                 IMPORT_FAILED,
                 "PUT",
-                service.isEmpty()
-                        ? "/v1/agent/maintenance"
-                        : UrlQuery.path("/v1/agent/service/maintenance/", service),
+                service.isEmpty() ? "/v1/agent/maintenance" : UrlQuery.path("/v1/agent/service/maintenance/", service),
                 new UrlQuery()
                         .add("enable", "true")
                         .addIfNotEmpty("reason", check.path("Notes").asText()));

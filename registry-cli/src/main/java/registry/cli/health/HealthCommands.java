@@ -28,10 +28,7 @@ import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.limit.DecodingMemory;
 
-/**
- * The {@code status}, {@code why}, {@code dismiss} and {@code checks history} commands, which
- * Consul does not have.
- */
+/** The {@code status}, {@code why}, {@code dismiss} and {@code checks history} commands, which Consul does not have. */
 public final class HealthCommands {
     private static final String SUMMARY_PATH = "/v1/health/summary";
     private static final String HISTORY_PATH = "/v1/health/history";
@@ -56,13 +53,7 @@ public final class HealthCommands {
         HealthSummary summary;
         try {
             Response response =
-                    agent.send(
-                            errorPrefix,
-                            "GET",
-                            SUMMARY_PATH,
-                            new UrlQuery(),
-                            new byte[0],
-                            STATUS_TIMEOUT);
+                    agent.send(errorPrefix, "GET", SUMMARY_PATH, new UrlQuery(), new byte[0], STATUS_TIMEOUT);
             byte[] body = summaryBody(errorPrefix, response, agent);
             summary = parse(errorPrefix, body, HealthSummary.class);
             json = Json.tree(body);
@@ -80,16 +71,13 @@ public final class HealthCommands {
         exitWith(summary.state());
     }
 
-    private static byte[] summaryBody(
-            String errorPrefix, Response response, AgentConnection agent) {
+    private static byte[] summaryBody(String errorPrefix, Response response, AgentConnection agent) {
         if (response.status() == 404) {
-            throw new CommandException(
-                    """
+            throw new CommandException("""
                     %s: the agent at %s is probably Consul, because it responded to %s with status 404.
                     If you have migrated that host, Consul is serving outdated data. See "Repair a host \
                     on which Consul was reinstalled" in docs/guides/migrated-hosts.md.\
-                    """
-                            .formatted(errorPrefix, agent.client().agent(), SUMMARY_PATH));
+                    """.formatted(errorPrefix, agent.client().agent(), SUMMARY_PATH));
         }
         return agent.requireOk(errorPrefix, response).body();
     }
@@ -103,26 +91,22 @@ public final class HealthCommands {
     }
 
     /**
-     * Throws a {@code CommandException} with the Nagios exit code for the given state. Returns
-     * normally if the state is healthy.
+     * Throws a {@code CommandException} with the Nagios exit code for the given state. Returns normally if the state is
+     * healthy.
      */
     private static void exitWith(State state) {
-        int code =
-                switch (state) {
-                    case HEALTHY -> 0;
-                    case DEGRADED, MAINTENANCE, FLAPPING -> WARNING;
-                    case DOWN -> CRITICAL;
-                    case UNKNOWN -> UNKNOWN;
-                };
+        int code = switch (state) {
+            case HEALTHY -> 0;
+            case DEGRADED, MAINTENANCE, FLAPPING -> WARNING;
+            case DOWN -> CRITICAL;
+            case UNKNOWN -> UNKNOWN;
+        };
         if (code != 0) {
             throw new CommandException("", code);
         }
     }
 
-    /**
-     * Explains the health of a service or node. Without a name, this is the same as {@link
-     * #status}.
-     */
+    /** Explains the health of a service or node. Without a name, this is the same as {@link #status}. */
     public static void why(Flags flags, Terminal terminal, AgentConnection agent) {
         boolean isNode = !flags.get("node").isEmpty();
         if (isNode && !flags.arguments().isEmpty()) {
@@ -147,8 +131,7 @@ public final class HealthCommands {
             String name, boolean isNode, boolean isJson, Terminal terminal, AgentConnection agent) {
         var query = new UrlQuery().addIf(!isNode, "service", name);
         Response response = agent.send(WHY_ERROR, "GET", SUMMARY_PATH, query, new byte[0]);
-        HealthSummary summary =
-                parse(WHY_ERROR, summaryBody(WHY_ERROR, response, agent), HealthSummary.class);
+        HealthSummary summary = parse(WHY_ERROR, summaryBody(WHY_ERROR, response, agent), HealthSummary.class);
         var formatter = new HealthFormatter(ZonedDateTime.now(ZoneId.systemDefault()));
         boolean hasLeader = summary.leader();
         if (!hasLeader) {
@@ -158,22 +141,17 @@ public final class HealthCommands {
         NodeDiagnosis node = isService ? null : diagnoseNode(name, summary, formatter, agent);
         boolean isFound = node == null || node.exists();
         Diagnosis diagnosis =
-                node != null && (isNode || isFound)
-                        ? node
-                        : diagnoseService(name, summary, formatter, agent);
-        boolean isHidden =
-                agent.needsToken(summary) && !diagnosis.state().isWorseThan(State.UNKNOWN);
+                node != null && (isNode || isFound) ? node : diagnoseService(name, summary, formatter, agent);
+        boolean isHidden = agent.needsToken(summary) && !diagnosis.state().isWorseThan(State.UNKNOWN);
         State state = isHidden ? State.UNKNOWN : diagnosis.state();
         if (isJson) {
-            terminal.printJson(
-                    diagnosis
-                            .toJson()
-                            .put("State", state.jsonValue())
-                            .put("Leader", hasLeader)
-                            .put("Complete", summary.complete()));
+            terminal.printJson(diagnosis
+                    .toJson()
+                    .put("State", state.jsonValue())
+                    .put("Leader", hasLeader)
+                    .put("Complete", summary.complete()));
         } else if (isHidden) {
-            new Line(state, "The health of " + name + " is unknown", ": no problem is visible")
-                    .print(terminal);
+            new Line(state, "The health of " + name + " is unknown", ": no problem is visible").print(terminal);
         } else {
             diagnosis.lines().forEach(line -> line.print(terminal));
         }
@@ -189,8 +167,7 @@ public final class HealthCommands {
     private static Optional<String> similarName(
             String name, boolean isNode, HealthSummary summary, AgentConnection agent) {
         var names = new ArrayList<String>();
-        listOrEmpty(agent, "/v1/catalog/nodes", new UrlQuery(), Node[].class)
-                .forEach(node -> names.add(node.node()));
+        listOrEmpty(agent, "/v1/catalog/nodes", new UrlQuery(), Node[].class).forEach(node -> names.add(node.node()));
         if (!isNode) {
             find(agent, "/v1/catalog/services", new UrlQuery(), JsonNode.class)
                     .ifPresent(services -> services.fieldNames().forEachRemaining(names::add));
@@ -208,15 +185,11 @@ public final class HealthCommands {
     }
 
     private static ServiceDiagnosis diagnoseService(
-            String service,
-            HealthSummary summary,
-            HealthFormatter formatter,
-            AgentConnection agent) {
+            String service, HealthSummary summary, HealthFormatter formatter, AgentConnection agent) {
         List<HealthChange> allChanges = history(agent, new UrlQuery().add("limit", "1000"));
         var query = new UrlQuery().add("limit", "1000").add("service", service).add("states", "");
         List<HealthChange> changes = history(agent, query);
-        return new ServiceDiagnosis(
-                service, summary, changes, allChanges, currentReports(agent), formatter);
+        return new ServiceDiagnosis(service, summary, changes, allChanges, currentReports(agent), formatter);
     }
 
     /** Returns the reports of running load balancers, unless the KV prefix is too large to read. */
@@ -224,17 +197,8 @@ public final class HealthCommands {
         var query = new UrlQuery().add("recurse", "").add("stale", "");
         List<KvPair> pairs;
         try {
-            Response response =
-                    agent.send(
-                            WHY_ERROR,
-                            "GET",
-                            "/v1/kv/" + HaproxyReport.KV_PREFIX,
-                            query,
-                            new byte[0]);
-            pairs =
-                    response.isOk()
-                            ? List.of(DecodingMemory.read(response.body(), KvPair[].class))
-                            : List.of();
+            Response response = agent.send(WHY_ERROR, "GET", "/v1/kv/" + HaproxyReport.KV_PREFIX, query, new byte[0]);
+            pairs = response.isOk() ? List.of(DecodingMemory.read(response.body(), KvPair[].class)) : List.of();
         } catch (CommandException | ApiException tooLarge) {
             // The summary has the diagnosis. The reports only add the details of each backend.
             return List.of();
@@ -249,14 +213,12 @@ public final class HealthCommands {
         return listOrEmpty(agent, HISTORY_PATH, query, HealthChange[].class);
     }
 
-    private static <T> List<T> listOrEmpty(
-            AgentConnection agent, String path, UrlQuery query, Class<T[]> type) {
+    private static <T> List<T> listOrEmpty(AgentConnection agent, String path, UrlQuery query, Class<T[]> type) {
         return find(agent, path, query, type).map(List::of).orElse(List.of());
     }
 
     /** Performs a stale read of optional data. Returns empty unless the status is 200. */
-    private static <T> Optional<T> find(
-            AgentConnection agent, String path, UrlQuery query, Class<T> type) {
+    private static <T> Optional<T> find(AgentConnection agent, String path, UrlQuery query, Class<T> type) {
         Response response = agent.send(WHY_ERROR, "GET", path, query.add("stale", ""), new byte[0]);
         return response.status() == 200
                 ? Optional.ofNullable(parse(WHY_ERROR, response.body(), type))
@@ -297,13 +259,12 @@ public final class HealthCommands {
         } else {
             var table = new TextTable(2).row(List.of("Time", "Node", "From", "To", "Output"));
             for (HealthChange change : changes) {
-                table.row(
-                        List.of(
-                                Json.format(change.time()),
-                                orDash(change.node()),
-                                orDash(change.from()),
-                                orDash(change.to()),
-                                change.output()));
+                table.row(List.of(
+                        Json.format(change.time()),
+                        orDash(change.node()),
+                        orDash(change.from()),
+                        orDash(change.to()),
+                        change.output()));
             }
             terminal.println(table.text());
         }

@@ -31,14 +31,12 @@ import registry.api.HealthSummary.Totals;
  * @param now the current time in the user's time zone
  */
 record HealthFormatter(ZonedDateTime now) {
-    static final String LAST_KNOWN_STATE =
-            "Without a leader, this is the last known state and may be out of date.";
+    static final String LAST_KNOWN_STATE = "Without a leader, this is the last known state and may be out of date.";
 
     private static final int MAX_INSTANCE_IDS = 5;
     private static final String SINCE = " (since %s, %s ago)";
     private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss");
-    private static final DateTimeFormatter DATE_TIME =
-            DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm");
+    private static final DateTimeFormatter DATE_TIME = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm");
 
     /** Returns the output of {@code registry status}. */
     List<Line> lines(HealthSummary summary) {
@@ -76,9 +74,7 @@ record HealthFormatter(ZonedDateTime now) {
     private static List<Line> checked(HealthSummary summary, Totals totals) {
         return Stream.of(
                         "Services:  %d, with %s passing"
-                                .formatted(
-                                        summary.services(),
-                                        count(totals.passingInstances(), "instance")),
+                                .formatted(summary.services(), count(totals.passingInstances(), "instance")),
                         "Nodes:     " + totals.nodes(),
                         "Servers:   %d, of which %d can fail without losing quorum"
                                 .formatted(totals.servers(), totals.failureTolerance()),
@@ -126,9 +122,7 @@ record HealthFormatter(ZonedDateTime now) {
         }
         if (problem.dismissible()) {
             String id = shellWord(problem.id());
-            lines.add(
-                    Line.indented(
-                            "If this is intended, dismiss the problem: registry dismiss " + id));
+            lines.add(Line.indented("If this is intended, dismiss the problem: registry dismiss " + id));
         }
         return lines;
     }
@@ -142,10 +136,7 @@ record HealthFormatter(ZonedDateTime now) {
     private String cause(Cause cause) {
         String checkId = cause.checkId();
         String node = cause.node();
-        String instanceIds =
-                cause.instances().stream()
-                        .limit(MAX_INSTANCE_IDS)
-                        .collect(Collectors.joining(", "));
+        String instanceIds = cause.instances().stream().limit(MAX_INSTANCE_IDS).collect(Collectors.joining(", "));
         String subject = instanceIds.isEmpty() ? node : instanceIds + " on " + node;
         String since = formatTime(SINCE, cause.since());
         String output = cause.output();
@@ -158,9 +149,7 @@ record HealthFormatter(ZonedDateTime now) {
             return subject + ": in maintenance" + since + withPrefix(": ", output);
         }
         int changes = cause.changes();
-        String flapping =
-                " %s flapping (%d status changes in a minute)"
-                        .formatted(isPassing ? "but" : "and", changes);
+        String flapping = " %s flapping (%d status changes in a minute)".formatted(isPassing ? "but" : "and", changes);
         return "%s: check %s is %s".formatted(subject, checkId, status)
                 + (isPassing ? "" : since)
                 + (changes == 0 ? "" : flapping)
@@ -171,20 +160,13 @@ record HealthFormatter(ZonedDateTime now) {
     String change(HealthChange change) {
         String checkId = change.checkId();
         String to = change.to();
-        String timeAndOutput =
-                formatTime(" at %s (%s ago)", change.time()) + withPrefix(": ", change.output());
+        String timeAndOutput = formatTime(" at %s (%s ago)", change.time()) + withPrefix(": ", change.output());
         if (checkId.equals(HealthChange.SERVICE_STATE)) {
-            return change.serviceName()
-                    + (to.isEmpty() ? " was removed" : " changed to " + to)
-                    + timeAndOutput;
+            return change.serviceName() + (to.isEmpty() ? " was removed" : " changed to " + to) + timeAndOutput;
         }
-        String event =
-                checkId.isEmpty()
-                        ? change.serviceId()
-                                + (to.isEmpty() ? " was deregistered" : " was registered")
-                        : "check "
-                                + checkId
-                                + (to.isEmpty() ? " was removed" : " changed to " + to);
+        String event = checkId.isEmpty()
+                ? change.serviceId() + (to.isEmpty() ? " was deregistered" : " was registered")
+                : "check " + checkId + (to.isEmpty() ? " was removed" : " changed to " + to);
         return event + " on " + change.node() + timeAndOutput;
     }
 
@@ -196,15 +178,14 @@ record HealthFormatter(ZonedDateTime now) {
     static String haproxy(HaproxyReport report, Backend backend, boolean omitsDownServers) {
         var parts = new ArrayList<String>();
         String key = backend.key().equalsIgnoreCase(backend.service()) ? "" : backend.key();
-        parts.add(
-                "HAProxy on %s%s%s: %d up, %d down, %d drained"
-                        .formatted(
-                                report.node(),
-                                report.inSync() ? "" : " is not in sync",
-                                withPrefix(", backend ", key),
-                                backend.up(),
-                                backend.down(),
-                                backend.drained()));
+        parts.add("HAProxy on %s%s%s: %d up, %d down, %d drained"
+                .formatted(
+                        report.node(),
+                        report.inSync() ? "" : " is not in sync",
+                        withPrefix(", backend ", key),
+                        backend.up(),
+                        backend.down(),
+                        backend.drained()));
         if (backend.stale()) {
             parts.add("serving the last known instances");
         }
@@ -217,19 +198,17 @@ record HealthFormatter(ZonedDateTime now) {
             if (omitsDownServers && difference.state() == ServerState.DOWN) {
                 continue;
             }
-            String state =
-                    switch (difference.state()) {
-                        case DOWN -> " is down in HAProxy";
-                        case MISSING -> " has not been added to HAProxy yet";
-                        case EXTRA -> " has not been removed from HAProxy yet";
-                        case SKIPPED -> " was skipped";
-                        default -> " differs from the catalog";
-                    };
-            parts.add(
-                    difference.server()
-                            + withPrefix(" at ", difference.address())
-                            + state
-                            + withPrefix(": ", difference.reason()));
+            String state = switch (difference.state()) {
+                case DOWN -> " is down in HAProxy";
+                case MISSING -> " has not been added to HAProxy yet";
+                case EXTRA -> " has not been removed from HAProxy yet";
+                case SKIPPED -> " was skipped";
+                default -> " differs from the catalog";
+            };
+            parts.add(difference.server()
+                    + withPrefix(" at ", difference.address())
+                    + state
+                    + withPrefix(": ", difference.reason()));
         }
         return String.join("; ", parts);
     }
@@ -240,8 +219,8 @@ record HealthFormatter(ZonedDateTime now) {
     }
 
     /**
-     * Formats a timestamp. The format string receives two arguments: the local time and the time
-     * elapsed since then. Returns "" if the timestamp is null.
+     * Formats a timestamp. The format string receives two arguments: the local time and the time elapsed since then.
+     * Returns "" if the timestamp is null.
      */
     private String formatTime(String format, @Nullable Instant instant) {
         if (instant == null) {

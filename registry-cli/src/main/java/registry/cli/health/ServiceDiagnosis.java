@@ -22,8 +22,7 @@ import registry.api.HealthSummary.Subject;
 import registry.api.json.Json;
 
 /**
- * The state of one service, its recent changes, its status in each HAProxy, and the problems that
- * affect it.
+ * The state of one service, its recent changes, its status in each HAProxy, and the problems that affect it.
  *
  * @param service the name of the service
  * @param summary the response of {@code /v1/health/summary?service=NAME}
@@ -90,14 +89,13 @@ record ServiceDiagnosis(
     private boolean explainsDownServers(HaproxyReport report, Backend backend) {
         return backend.downServers().size() == 1
                 && problems().stream()
-                        .anyMatch(each ->
-                                each.kind() == Kind.HAPROXY_CHECK_FAILING
-                                        && each.name().equals(report.node()));
+                        .anyMatch(each -> each.kind() == Kind.HAPROXY_CHECK_FAILING
+                                && each.name().equals(report.node()));
     }
 
     /**
-     * Returns the changes that may explain a failing check. If no check is failing, returns the
-     * last change of an instance, and the last changes of the service's state.
+     * Returns the changes that may explain a failing check. If no check is failing, returns the last change of an
+     * instance, and the last changes of the service's state.
      */
     private List<String> changes(@Nullable ServiceState entry) {
         if (entry != null && !entry.causes().isEmpty()) {
@@ -105,8 +103,7 @@ record ServiceDiagnosis(
         }
         // The history is read after the summary. Omit a check that failed in between, because it
         // would contradict the heading.
-        boolean allPassing =
-                entry != null && entry.instances() > 0 && entry.healthy() == entry.instances();
+        boolean allPassing = entry != null && entry.instances() > 0 && entry.healthy() == entry.instances();
         return Stream.concat(
                         serviceChanges.stream()
                                 .filter(change -> !isStateChange(change))
@@ -170,15 +167,13 @@ record ServiceDiagnosis(
         if (!summary.complete()) {
             return "no instances found; your token may lack permission to read them";
         }
-        return serviceChanges.isEmpty()
-                ? "no service or node has this name"
-                : "no instances are registered";
+        return serviceChanges.isEmpty() ? "no service or node has this name" : "no instances are registered";
     }
 
     /**
-     * Returns lines for up to three earlier changes that may explain a failing check. Only changes
-     * on the same node in the ten minutes before the failure are considered. Changes to {@code
-     * passing} and changes of the failing check itself are omitted.
+     * Returns lines for up to three earlier changes that may explain a failing check. Only changes on the same node in
+     * the ten minutes before the failure are considered. Changes to {@code passing} and changes of the failing check
+     * itself are omitted.
      */
     private List<String> earlierChanges(Cause cause) {
         Instant since = cause.since();

@@ -4,10 +4,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.OutputStream;
 import java.util.function.Consumer;
 
-/**
- * Splits a streamed JSON array of objects into its elements, so that the array need not fit in
- * memory.
- */
+/** Splits a streamed JSON array of objects into its elements, so that the array need not fit in memory. */
 final class JsonArraySplitter extends OutputStream {
     private final Consumer<byte[]> consumer;
     private final ByteArrayOutputStream element = new ByteArrayOutputStream();

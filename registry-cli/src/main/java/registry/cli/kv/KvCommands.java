@@ -45,22 +45,18 @@ public final class KvCommands {
             throw new CommandException("Error! Missing KEY argument");
         }
         String separator = flags.get("separator", "/");
-        var urlQuery =
-                new UrlQuery()
-                        .addIf(keys, "keys", "")
-                        .addIf(keys && !separator.isEmpty(), "separator", separator)
-                        .addIf(recurse && !keys, "recurse", "");
+        var urlQuery = new UrlQuery()
+                .addIf(keys, "keys", "")
+                .addIf(keys && !separator.isEmpty(), "separator", separator)
+                .addIf(recurse && !keys, "recurse", "");
         if (recurse && !keys && !flags.isJson()) {
             var delimiter = new AtomicReference<>("");
-            forEachEntry(
-                    agent,
-                    key,
-                    pair -> {
-                        boolean isDetailed = flags.isOn("detailed");
-                        terminal.out().print(delimiter.getAndSet(isDetailed ? "\n" : ""));
-                        String label = isDetailed ? details(pair) : pair.key() + ":";
-                        printLabeled(label, pair, flags, terminal);
-                    });
+            forEachEntry(agent, key, pair -> {
+                boolean isDetailed = flags.isOn("detailed");
+                terminal.out().print(delimiter.getAndSet(isDetailed ? "\n" : ""));
+                String label = isDetailed ? details(pair) : pair.key() + ":";
+                printLabeled(label, pair, flags, terminal);
+            });
             return;
         }
         JsonNode found = find(agent, key, urlQuery);
@@ -104,20 +100,18 @@ public final class KvCommands {
 
     /** Returns the output of {@code -detailed} up to the value. */
     private static String details(KvPair pair) {
-        var textTable =
-                new TextTable(TextTable.WIDE)
-                        .row("CreateIndex", Long.toString(pair.createIndex()))
-                        .row("Flags", Long.toUnsignedString(pair.flags()))
-                        .row("Key", pair.key())
-                        .row("LockIndex", Long.toString(pair.lockIndex()))
-                        .row("ModifyIndex", Long.toString(pair.modifyIndex()))
-                        .row("Session", holder(pair).orElse("-"))
-                        .row("Value", "");
+        var textTable = new TextTable(TextTable.WIDE)
+                .row("CreateIndex", Long.toString(pair.createIndex()))
+                .row("Flags", Long.toUnsignedString(pair.flags()))
+                .row("Key", pair.key())
+                .row("LockIndex", Long.toString(pair.lockIndex()))
+                .row("ModifyIndex", Long.toString(pair.modifyIndex()))
+                .row("Session", holder(pair).orElse("-"))
+                .row("Value", "");
         return textTable.text() + (value(pair).length == 0 ? "" : " ".repeat(12));
     }
 
-    public static void write(Flags flags, Terminal terminal, AgentConnection agent)
-            throws IOException {
+    public static void write(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         List<String> arguments = flags.arguments();
         String key = arguments.isEmpty() ? "" : key(arguments.getFirst());
         if (key.isEmpty()) {
@@ -125,15 +119,13 @@ public final class KvCommands {
         }
         if (arguments.size() > 2) {
             throw new CommandException(
-                    "Error! Too many arguments (expected 1 or 2, got %d)"
-                            .formatted(arguments.size()));
+                    "Error! Too many arguments (expected 1 or 2, got %d)".formatted(arguments.size()));
         }
         boolean acquire = flags.isOn("acquire");
         boolean release = flags.isOn("release") && !acquire;
         String session = flags.get("session");
         if ((acquire || release) && session.isEmpty()) {
-            throw new CommandException(
-                    "Error! Missing -session (required with -acquire and -release)");
+            throw new CommandException("Error! Missing -session (required with -acquire and -release)");
         }
         byte[] data = arguments.size() == 2 ? terminal.data(arguments.get(1)) : new byte[0];
         if (flags.isOn("base64")) {
@@ -144,16 +136,13 @@ public final class KvCommands {
             }
         }
         boolean cas = flags.isOn("cas");
-        var urlQuery =
-                new UrlQuery()
-                        .addIf(cas && !acquire && !release, "cas", flags.get("modify-index", "0"))
-                        .addIf(acquire, "acquire", session)
-                        .addIf(release, "release", session)
-                        .addIf(!flags.get("flags", "0").equals("0"), "flags", flags.get("flags"));
+        var urlQuery = new UrlQuery()
+                .addIf(cas && !acquire && !release, "cas", flags.get("modify-index", "0"))
+                .addIf(acquire, "acquire", session)
+                .addIf(release, "release", session)
+                .addIf(!flags.get("flags", "0").equals("0"), "flags", flags.get("flags"));
         String errorPrefix =
-                cas || acquire || release
-                        ? "Error! Did not write to " + key
-                        : "Error! Failed writing data";
+                cas || acquire || release ? "Error! Did not write to " + key : "Error! Failed writing data";
         if (!agent.call(errorPrefix, "PUT", path(key), urlQuery, data).text().contains("true")) {
             throw new CommandException(
                     acquire
@@ -162,8 +151,7 @@ public final class KvCommands {
                                     ? "Error! Did not release lock"
                                     : "Error! Did not write to %s: CAS failed".formatted(key));
         }
-        String done =
-                acquire ? "Lock acquired on" : release ? "Lock released on" : "Data written to";
+        String done = acquire ? "Lock acquired on" : release ? "Lock released on" : "Data written to";
         terminal.println("Success! %s: %s".formatted(done, key));
     }
 
@@ -186,54 +174,42 @@ public final class KvCommands {
             throw new CommandException("Cannot specify -modify-index without -cas!");
         }
         var urlQuery = new UrlQuery().addIf(cas, "cas", index).addIf(recurse, "recurse", "");
-        String errorPrefix =
-                "Error! Did not delete %s %s".formatted(recurse ? "prefix" : "key", key);
-        if (!agent.call(errorPrefix, "DELETE", path(key), urlQuery).text().contains("true")
-                && cas) {
+        String errorPrefix = "Error! Did not delete %s %s".formatted(recurse ? "prefix" : "key", key);
+        if (!agent.call(errorPrefix, "DELETE", path(key), urlQuery).text().contains("true") && cas) {
             throw new CommandException(errorPrefix + ": CAS failed");
         }
-        terminal.println(
-                (recurse ? "Success! Deleted keys with prefix: " : "Success! Deleted key: ") + key);
+        terminal.println((recurse ? "Success! Deleted keys with prefix: " : "Success! Deleted key: ") + key);
     }
 
     public static void export(Flags flags, Terminal terminal, AgentConnection agent) {
         PrintStream out = terminal.out();
         var delimiter = new AtomicReference<>("[\n");
         var count = new AtomicLong();
-        try (var _ =
-                Progress.startIfOutputRedirected(terminal, () -> "Exported " + count + " keys")) {
-            forEachEntry(
-                    agent,
-                    key(flags.argument()),
-                    pair -> {
-                        count.incrementAndGet();
-                        out.print(delimiter.getAndSet(",\n"));
-                        out.print(
-                                "\t{\n\t\t\"key\": %s,\n\t\t\"flags\": %s,\n\t\t\"value\": \""
-                                        .formatted(
-                                                Terminal.escaped(
-                                                        new TextNode(pair.key()).toString()),
-                                                Long.toUnsignedString(pair.flags())));
-                        out.print(Base64.getEncoder().encodeToString(value(pair)) + "\"\n\t}");
-                    });
+        try (var _ = Progress.startIfOutputRedirected(terminal, () -> "Exported " + count + " keys")) {
+            forEachEntry(agent, key(flags.argument()), pair -> {
+                count.incrementAndGet();
+                out.print(delimiter.getAndSet(",\n"));
+                out.print("\t{\n\t\t\"key\": %s,\n\t\t\"flags\": %s,\n\t\t\"value\": \""
+                        .formatted(
+                                Terminal.escaped(new TextNode(pair.key()).toString()),
+                                Long.toUnsignedString(pair.flags())));
+                out.print(Base64.getEncoder().encodeToString(value(pair)) + "\"\n\t}");
+            });
         }
         terminal.println(delimiter.get().equals("[\n") ? "[]" : "\n]");
     }
 
-    public static void importEntries(Flags flags, Terminal terminal, AgentConnection agent)
-            throws IOException {
+    public static void importEntries(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         if (flags.arguments().size() > 1) {
-            throw new CommandException(
-                    "Error! Too many arguments (expected 1, got %d)"
-                            .formatted(flags.arguments().size()));
+            throw new CommandException("Error! Too many arguments (expected 1, got %d)"
+                    .formatted(flags.arguments().size()));
         }
         if (flags.arguments().isEmpty()) {
             throw new CommandException("Error! Missing DATA argument");
         }
         String argument = flags.argument();
         boolean isStdin = argument.equals("-");
-        boolean isPipe =
-                argument.startsWith("@") && !Files.isRegularFile(Path.of(argument.substring(1)));
+        boolean isPipe = argument.startsWith("@") && !Files.isRegularFile(Path.of(argument.substring(1)));
         if (!isStdin && !isPipe) {
             importEntries(flags, terminal, agent, () -> Terminal.open(argument));
             return;
@@ -260,54 +236,42 @@ public final class KvCommands {
     }
 
     /**
-     * Imports the entries in two passes. The first pass checks that the whole input can be decoded,
-     * and the second writes the entries.
+     * Imports the entries in two passes. The first pass checks that the whole input can be decoded, and the second
+     * writes the entries.
      */
-    private static void importEntries(
-            Flags flags, Terminal terminal, AgentConnection agent, Source source)
+    private static void importEntries(Flags flags, Terminal terminal, AgentConnection agent, Source source)
             throws IOException {
         var total = new AtomicLong();
         var imported = new AtomicLong();
         try (var _ =
-                Progress.startIfOutputRedirected(
-                        terminal, () -> "Imported " + imported + " of " + total + " keys")) {
+                Progress.startIfOutputRedirected(terminal, () -> "Imported " + imported + " of " + total + " keys")) {
             String prefix = withTrailingSlash(key(flags.get("prefix")));
             try (InputStream in = source.open()) {
                 KvImportReader.read(in, prefix, _ -> total.incrementAndGet());
             }
             try (InputStream in = source.open()) {
-                KvImportReader.read(
-                        in,
-                        prefix,
-                        entry -> {
-                            importEntry(terminal, agent, entry);
-                            imported.incrementAndGet();
-                        });
+                KvImportReader.read(in, prefix, entry -> {
+                    importEntry(terminal, agent, entry);
+                    imported.incrementAndGet();
+                });
             }
         }
     }
 
-    private static void importEntry(
-            Terminal terminal, AgentConnection agent, KvImportReader.Entry entry) {
-        var urlQuery =
-                new UrlQuery()
-                        .addIf(entry.flags() != 0, "flags", Long.toUnsignedString(entry.flags()));
+    private static void importEntry(Terminal terminal, AgentConnection agent, KvImportReader.Entry entry) {
+        var urlQuery = new UrlQuery().addIf(entry.flags() != 0, "flags", Long.toUnsignedString(entry.flags()));
         String errorPrefix = "Error! Failed writing data for key " + entry.key();
         agent.call(errorPrefix, "PUT", path(entry.key()), urlQuery, entry.value());
         terminal.println("Imported: " + entry.key());
     }
 
-    /**
-     * Streams the entries under a prefix one at a time, because the whole response may not fit in
-     * memory.
-     */
+    /** Streams the entries under a prefix one at a time, because the whole response may not fit in memory. */
     private static void forEachEntry(AgentConnection agent, String prefix, Consumer<KvPair> pairs) {
-        Response response =
-                agent.download(
-                        READ_FAILED,
-                        path(prefix),
-                        new UrlQuery().add("recurse", ""),
-                        new JsonArraySplitter(json -> pairs.accept(decode(json, KvPair.class))));
+        Response response = agent.download(
+                READ_FAILED,
+                path(prefix),
+                new UrlQuery().add("recurse", ""),
+                new JsonArraySplitter(json -> pairs.accept(decode(json, KvPair.class))));
         if (response.status() != 404) {
             agent.requireOk(READ_FAILED, response);
         }

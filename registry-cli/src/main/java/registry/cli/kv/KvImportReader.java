@@ -18,9 +18,8 @@ import registry.cli.terminal.CommandException;
 /**
  * Reads the input of {@code kv import}, a JSON array, one entry at a time.
  *
- * <p>As in Consul, field names are case-insensitive, unknown fields are ignored, and a missing or
- * null {@code flags} or {@code value} is zero or empty. The response of {@code /v1/kv/?recurse} can
- * therefore be imported too.
+ * <p>As in Consul, field names are case-insensitive, unknown fields are ignored, and a missing or null {@code flags} or
+ * {@code value} is zero or empty. The response of {@code /v1/kv/?recurse} can therefore be imported too.
  */
 final class KvImportReader {
     private static final String EXAMPLE = "{\"key\": \"a\", \"value\": \"BASE64\"}";
@@ -47,20 +46,17 @@ final class KvImportReader {
             JsonToken first = parser.nextToken();
             if (first == JsonToken.START_ARRAY) {
                 for (long number = 1; parser.nextToken() != JsonToken.END_ARRAY; number++) {
-                    String location =
-                            "entry %d on line %d"
-                                    .formatted(number, parser.currentTokenLocation().getLineNr());
+                    String location = "entry %d on line %d"
+                            .formatted(number, parser.currentTokenLocation().getLineNr());
                     consumer.accept(entry(Json.mapper().readTree(parser), prefix, location));
                 }
             } else if (first != JsonToken.VALUE_NULL) {
-                throw invalid(
-                        "the input is %s, expected [%s, ...]"
-                                .formatted(first == null ? "empty" : "not an array", EXAMPLE));
+                throw invalid("the input is %s, expected [%s, ...]"
+                        .formatted(first == null ? "empty" : "not an array", EXAMPLE));
             }
             if (parser.nextToken() != null) {
-                throw invalid(
-                        "line %d: more JSON follows, expected a single array"
-                                .formatted(parser.currentTokenLocation().getLineNr()));
+                throw invalid("line %d: more JSON follows, expected a single array"
+                        .formatted(parser.currentTokenLocation().getLineNr()));
             }
         } catch (JsonProcessingException e) {
             throw invalid(Json.describe(e));
@@ -77,15 +73,13 @@ final class KvImportReader {
             throw mismatch(location + ": key", name, "a non-empty string");
         }
         String named = "%s (key %s)".formatted(location, quote(name));
-        return new Entry(
-                key, flags(field(entry, "flags"), named), value(field(entry, "value"), named));
+        return new Entry(key, flags(field(entry, "flags"), named), value(field(entry, "value"), named));
     }
 
     private static long flags(JsonNode flags, String location) {
-        boolean isUnsigned =
-                flags.isIntegralNumber()
-                        && flags.bigIntegerValue().signum() >= 0
-                        && flags.bigIntegerValue().bitLength() <= Long.SIZE;
+        boolean isUnsigned = flags.isIntegralNumber()
+                && flags.bigIntegerValue().signum() >= 0
+                && flags.bigIntegerValue().bitLength() <= Long.SIZE;
         if (!isUnsigned && !flags.isNull()) {
             throw mismatch(location + ": flags", flags, "an unsigned 64-bit integer");
         }
@@ -95,24 +89,21 @@ final class KvImportReader {
     /** Decodes a value. Errors do not quote it, because it may be a secret. */
     private static byte[] value(JsonNode value, String location) {
         if (!value.isTextual() && !value.isNull()) {
-            throw invalid(
-                    "%s: value is a JSON %s, expected a Base64 string"
-                            .formatted(
-                                    location, value.getNodeType().name().toLowerCase(Locale.ROOT)));
+            throw invalid("%s: value is a JSON %s, expected a Base64 string"
+                    .formatted(location, value.getNodeType().name().toLowerCase(Locale.ROOT)));
         }
         try {
             return GoBase64.decode(value.asText(""));
         } catch (IllegalArgumentException e) {
-            throw new CommandException(
-                    "Error base 64 decoding value of %s: %s".formatted(location, e.getMessage()));
+            throw new CommandException("Error base 64 decoding value of %s: %s".formatted(location, e.getMessage()));
         }
     }
 
     /** Returns the last value of a field that is not null, as Go does, or else JSON null. */
     private static JsonNode field(JsonNode entry, String name) {
         return entry.propertyStream()
-                .filter(field ->
-                        field.getKey().equalsIgnoreCase(name) && !field.getValue().isNull())
+                .filter(field -> field.getKey().equalsIgnoreCase(name)
+                        && !field.getValue().isNull())
                 .map(Map.Entry::getValue)
                 .reduce(NullNode.getInstance(), (_, last) -> last);
     }
@@ -123,8 +114,7 @@ final class KvImportReader {
 
     private static CommandException mismatch(String location, JsonNode value, String expected) {
         return invalid(
-                "%s is %s, expected %s"
-                        .formatted(location, value.isNull() ? "missing" : quote(value), expected));
+                "%s is %s, expected %s".formatted(location, value.isNull() ? "missing" : quote(value), expected));
     }
 
     private static CommandException invalid(String reason) {

@@ -20,31 +20,26 @@ public final class SessionCommands {
     private SessionCommands() {}
 
     public static void list(Flags flags, Terminal terminal, AgentConnection agent) {
-        agent.show(
-                "Error listing sessions",
-                "/v1/session/list",
-                Session[].class,
-                sessions -> {
-                    var query = new UrlQuery().add("recurse", "").add("locked", "");
-                    Map<String, List<String>> held = new HashMap<>();
-                    for (KvPair pair : decode(KvCommands.find(agent, "", query), KvPair[].class)) {
-                        KvCommands.holder(pair)
-                                .ifPresent(id ->
-                                        held.computeIfAbsent(id, _ -> new ArrayList<>())
-                                                .add(pair.key()));
-                    }
-                    var table = new TextTable(2).row("ID", "Name", "Node", "TTL", "Holds");
-                    for (Session session : sessions) {
-                        String id = session.id();
-                        table.row(
-                                id,
-                                session.name(),
-                                session.node(),
-                                session.ttl(),
-                                String.join(", ", held.getOrDefault(id, List.of())));
-                    }
-                    terminal.println(table.text());
-                });
+        agent.show("Error listing sessions", "/v1/session/list", Session[].class, sessions -> {
+            var query = new UrlQuery().add("recurse", "").add("locked", "");
+            Map<String, List<String>> held = new HashMap<>();
+            for (KvPair pair : decode(KvCommands.find(agent, "", query), KvPair[].class)) {
+                KvCommands.holder(pair)
+                        .ifPresent(id ->
+                                held.computeIfAbsent(id, _ -> new ArrayList<>()).add(pair.key()));
+            }
+            var table = new TextTable(2).row("ID", "Name", "Node", "TTL", "Holds");
+            for (Session session : sessions) {
+                String id = session.id();
+                table.row(
+                        id,
+                        session.name(),
+                        session.node(),
+                        session.ttl(),
+                        String.join(", ", held.getOrDefault(id, List.of())));
+            }
+            terminal.println(table.text());
+        });
     }
 
     public static void destroy(Flags flags, Terminal terminal, AgentConnection agent) {

@@ -6,9 +6,9 @@ import java.util.concurrent.TimeUnit;
 import registry.cli.terminal.StopSignals;
 
 /**
- * Lets a command clean up when the process receives a termination signal. The first signal
- * interrupts the command's thread. After SIGINT or SIGTERM, the command determines the exit status.
- * After SIGHUP, the JVM exits with 129 as soon as this object is closed.
+ * Lets a command clean up when the process receives a termination signal. The first signal interrupts the command's
+ * thread. After SIGINT or SIGTERM, the command determines the exit status. After SIGHUP, the JVM exits with 129 as soon
+ * as this object is closed.
  */
 final class GracefulShutdown implements AutoCloseable {
     private final CountDownLatch done = new CountDownLatch(1);
@@ -22,8 +22,7 @@ final class GracefulShutdown implements AutoCloseable {
     /**
      * Installs the signal handlers for the calling thread.
      *
-     * @param timeout how long a signal waits for {@code close()} before it ends the process with
-     *     status 1
+     * @param timeout how long a signal waits for {@code close()} before it ends the process with status 1
      */
     GracefulShutdown(Duration timeout) {
         this.timeout = timeout;
@@ -32,8 +31,8 @@ final class GracefulShutdown implements AutoCloseable {
     }
 
     /**
-     * Keeps signals from interrupting the cleanup, and clears a pending interrupt. A signal to the
-     * whole process group can end the child process just before it reaches this one.
+     * Keeps signals from interrupting the cleanup, and clears a pending interrupt. A signal to the whole process group
+     * can end the child process just before it reaches this one.
      */
     synchronized void beginCleanup() {
         isInterruptible = false;

@@ -9,16 +9,10 @@ import registry.common.client.UrlQuery;
 
 /** An exclusive lock on one KV key. The session that has acquired the key holds the lock. */
 record KeyLock(LockSession session, String path) implements ClusterLock {
-    /**
-     * The value of the KV {@code Flags} field that marks a lock key for Consul clients:
-     * 0x2ddccbc058a50c18.
-     */
+    /** The value of the KV {@code Flags} field that marks a lock key for Consul clients: 0x2ddccbc058a50c18. */
     static final String FLAGS = "3304740253564472344";
 
-    /**
-     * The delay before retrying after a failed attempt to acquire the key, for example during a
-     * lock-delay.
-     */
+    /** The delay before retrying after a failed attempt to acquire the key, for example during a lock-delay. */
     private static final Duration LOCK_DELAY_POLL_INTERVAL = Duration.ofSeconds(1);
 
     @Override
@@ -37,8 +31,7 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
                 return;
             }
             if (session.hasEnded()) {
-                throw new CommandException(
-                        "the session was invalidated while waiting for the lock");
+                throw new CommandException("the session was invalidated while waiting for the lock");
             }
             // Another client acquired the lock first, or a lock-delay is in effect. Poll, because
             // the end of a lock-delay does not wake blocking queries.
@@ -59,8 +52,7 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
 
     @Override
     public void release() {
-        session.write(
-                path, new UrlQuery().add("release", session.id()).add("flags", FLAGS), new byte[0]);
+        session.write(path, new UrlQuery().add("release", session.id()).add("flags", FLAGS), new byte[0]);
     }
 
     @Override
@@ -71,8 +63,7 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
         }
         requireLockFlags(pair);
         return KvCommands.holder(pair).isEmpty()
-                && session.delete(
-                        path, new UrlQuery().add("cas", Long.toString(pair.modifyIndex())));
+                && session.delete(path, new UrlQuery().add("cas", Long.toString(pair.modifyIndex())));
     }
 
     private static Optional<String> holder(LockSession.Pairs read) {

@@ -22,23 +22,21 @@ import registry.common.os.ProcessTrees;
 import registry.common.task.Clock;
 
 /**
- * The {@code registry lock} command, which runs a child process while holding a lock. The behavior
- * follows Consul 1.9.8.
+ * The {@code registry lock} command, which runs a child process while holding a lock. The behavior follows Consul
+ * 1.9.8.
  */
 public final class LockCommand {
     /** The name of the lock key under the prefix. */
     static final String LOCK = ".lock";
 
     private static final int CHILD_FAILED = 2;
-    private static final String EXIT_TRAPS =
-            "trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 143' TERM; ";
+    private static final String EXIT_TRAPS = "trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 143' TERM; ";
 
     private enum StopReason {
         LOCK_LOST("Lock lost, killing child"),
-        RENEWAL_OVERDUE(
-                ("The session was not renewed for %d s, so another client might acquire "
-                                + "the lock. Killing the child process.")
-                        .formatted(LockSession.RENEWAL_TIMEOUT.toSeconds()));
+        RENEWAL_OVERDUE(("The session was not renewed for %d s, so another client might acquire "
+                        + "the lock. Killing the child process.")
+                .formatted(LockSession.RENEWAL_TIMEOUT.toSeconds()));
 
         final String message;
 
@@ -63,8 +61,7 @@ public final class LockCommand {
         this.verbose = verbose;
     }
 
-    public static void run(Flags flags, Terminal terminal, AgentConnection agent)
-            throws InterruptedException {
+    public static void run(Flags flags, Terminal terminal, AgentConnection agent) throws InterruptedException {
         if (flags.arguments().size() < 2) {
             throw new CommandException("Key prefix and child command must be specified");
         }
@@ -85,16 +82,13 @@ public final class LockCommand {
         printVerbose(
                 holders == 1
                         ? "Setting up lock at path: " + keyPrefix + LOCK
-                        : "Setting up semaphore (limit %d) at prefix: %s"
-                                .formatted(holders, prefix));
+                        : "Setting up semaphore (limit %d) at prefix: %s".formatted(holders, prefix));
         printVerbose("Attempting lock acquisition");
         try (var shutdown = new GracefulShutdown(LockSession.KILL_GRACE_PERIOD.multipliedBy(2));
-                var session =
-                        LockSession.create(agent, name, retries, holders == 1, Clock.SYSTEM)) {
-            ClusterLock lock =
-                    holders == 1
-                            ? new KeyLock(session, KvCommands.path(keyPrefix + LOCK))
-                            : new SemaphoreLock(session, keyPrefix, holders);
+                var session = LockSession.create(agent, name, retries, holders == 1, Clock.SYSTEM)) {
+            ClusterLock lock = holders == 1
+                    ? new KeyLock(session, KvCommands.path(keyPrefix + LOCK))
+                    : new SemaphoreLock(session, keyPrefix, holders);
             acquire(lock, timeout.isZero() ? NO_TIMEOUT : timeout);
             int status = withLock(lock, session, child);
             shutdown.beginCleanup();
@@ -109,10 +103,9 @@ public final class LockCommand {
     }
 
     /**
-     * Returns the command line that runs a script in the user's shell. systemd and Ctrl-C signal
-     * all processes, and a shell without traps exits immediately. The lock would then be released
-     * while the shell's program is still shutting down. A POSIX shell runs a trap only after that
-     * program has exited.
+     * Returns the command line that runs a script in the user's shell. systemd and Ctrl-C signal all processes, and a
+     * shell without traps exits immediately. The lock would then be released while the shell's program is still
+     * shutting down. A POSIX shell runs a trap only after that program has exited.
      */
     private List<String> inWaitingShell(String script) {
         List<String> commandLine = terminal.inShell(script);
@@ -122,35 +115,31 @@ public final class LockCommand {
     }
 
     private static ProcessBuilder child(List<String> command, boolean passStdin) {
-        var builder =
-                HostEnvironment.restore(new ProcessBuilder(command))
-                        .redirectInput(
-                                passStdin ? Redirect.INHERIT : Redirect.from(new File("/dev/null")))
-                        .redirectOutput(Redirect.INHERIT)
-                        .redirectError(Redirect.INHERIT);
+        var builder = HostEnvironment.restore(new ProcessBuilder(command))
+                .redirectInput(passStdin ? Redirect.INHERIT : Redirect.from(new File("/dev/null")))
+                .redirectOutput(Redirect.INHERIT)
+                .redirectError(Redirect.INHERIT);
         builder.environment().put("CONSUL_LOCK_HELD", "true");
         return builder;
     }
 
     /**
-     * Acquires the lock. As in Consul, the timeout never cancels the first attempt, so a free lock
-     * is acquired even if the servers respond slowly. That attempt is limited only by the request
-     * timeout of {@link AgentConnection}.
+     * Acquires the lock. As in Consul, the timeout never cancels the first attempt, so a free lock is acquired even if
+     * the servers respond slowly. That attempt is limited only by the request timeout of {@link AgentConnection}.
      *
      * @throws CommandException if the acquisition fails, times out or is interrupted
      */
     static void acquire(ClusterLock lock, Duration timeout) throws InterruptedException {
         long startNanos = System.nanoTime();
         var foundLockBusy = new CompletableFuture<Boolean>();
-        var acquisition =
-                new FutureTask<Void>(() -> {
-                    try {
-                        lock.acquire(() -> foundLockBusy.complete(true));
-                        return null;
-                    } finally {
-                        foundLockBusy.complete(false);
-                    }
-                });
+        var acquisition = new FutureTask<Void>(() -> {
+            try {
+                lock.acquire(() -> foundLockBusy.complete(true));
+                return null;
+            } finally {
+                foundLockBusy.complete(false);
+            }
+        });
         Thread thread = Thread.startVirtualThread(acquisition);
         try {
             if (foundLockBusy.get()) {
@@ -165,25 +154,18 @@ public final class LockCommand {
             }
         } catch (ExecutionException e) {
             cleanUpQuietly(lock);
-            throw new CommandException(
-                    "Lock acquisition failed: "
-                            + (e.getCause() instanceof CommandException cause
-                                    ? cause.text()
-                                    : e.getCause()));
+            throw new CommandException("Lock acquisition failed: "
+                    + (e.getCause() instanceof CommandException cause ? cause.text() : e.getCause()));
         } catch (InterruptedException | TimeoutException e) {
             thread.interrupt();
             thread.join();
             cleanUpQuietly(lock);
-            throw new CommandException(
-                    "Shutdown triggered or timeout during lock acquisition\nTo see the "
-                            + "current holder, run: registry session list");
+            throw new CommandException("Shutdown triggered or timeout during lock acquisition\nTo see the "
+                    + "current holder, run: registry session list");
         }
     }
 
-    /**
-     * Removes the keys written during a failed acquisition, because they would otherwise outlive
-     * the session.
-     */
+    /** Removes the keys written during a failed acquisition, because they would otherwise outlive the session. */
     private static void cleanUpQuietly(ClusterLock lock) {
         try {
             lock.release();
@@ -194,11 +176,11 @@ public final class LockCommand {
     }
 
     /**
-     * Runs the child process and terminates it if the lock is lost, the session renewal is overdue,
-     * or this command is interrupted.
+     * Runs the child process and terminates it if the lock is lost, the session renewal is overdue, or this command is
+     * interrupted.
      *
-     * @return 2 if the child cannot be started or exits with a nonzero status, or 0 if the child
-     *     succeeds or this method terminates it
+     * @return 2 if the child cannot be started or exits with a nonzero status, or 0 if the child succeeds or this
+     *     method terminates it
      */
     private int withLock(ClusterLock lock, LockSession session, ProcessBuilder builder) {
         printVerbose("Starting handler");
@@ -209,10 +191,9 @@ public final class LockCommand {
             terminal.printError("Error running handler: " + e.getMessage());
             return CHILD_FAILED;
         }
-        List<Thread> watches =
-                List.of(
-                        terminateAfter(lock::awaitLoss, StopReason.LOCK_LOST),
-                        terminateAfter(session::awaitRenewalOverdue, StopReason.RENEWAL_OVERDUE));
+        List<Thread> watches = List.of(
+                terminateAfter(lock::awaitLoss, StopReason.LOCK_LOST),
+                terminateAfter(session::awaitRenewalOverdue, StopReason.RENEWAL_OVERDUE));
         try {
             int status = child.waitFor();
             printVerbose("Child terminated, releasing lock");
@@ -243,8 +224,8 @@ public final class LockCommand {
     }
 
     /**
-     * Starts a thread that triggers termination of the child process when {@code wait} returns.
-     * Interrupting the new thread cancels the wait and leaves the child running.
+     * Starts a thread that triggers termination of the child process when {@code wait} returns. Interrupting the new
+     * thread cancels the wait and leaves the child running.
      */
     private Thread terminateAfter(Wait wait, StopReason cause) {
         return Thread.startVirtualThread(() -> {
@@ -260,8 +241,8 @@ public final class LockCommand {
     }
 
     /**
-     * Terminates the child and its descendants. Ignores interrupts, so that a second reason to stop
-     * does not shorten the grace period.
+     * Terminates the child and its descendants. Ignores interrupts, so that a second reason to stop does not shorten
+     * the grace period.
      */
     private void terminate(Process child) {
         printVerbose("Terminating child pid " + child.pid());

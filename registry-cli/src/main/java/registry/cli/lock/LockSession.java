@@ -18,14 +18,14 @@ import registry.common.task.Clock;
 import registry.common.task.QueryCursor;
 
 /**
- * The session that holds a lock. A background thread renews the session until {@link #close} is
- * called or the session no longer exists.
+ * The session that holds a lock. A background thread renews the session until {@link #close} is called or the session
+ * no longer exists.
  */
 final class LockSession implements AutoCloseable {
     /**
-     * The session's TTL, which equals the default lock-delay. If this node fails, the servers may
-     * invalidate the session before its TTL expires. For an exclusive lock, the lock-delay then
-     * keeps other clients from acquiring the lock for another full TTL.
+     * The session's TTL, which equals the default lock-delay. If this node fails, the servers may invalidate the
+     * session before its TTL expires. For an exclusive lock, the lock-delay then keeps other clients from acquiring the
+     * lock for another full TTL.
      */
     private static final Duration TTL = Duration.ofSeconds(15);
 
@@ -36,8 +36,8 @@ final class LockSession implements AutoCloseable {
     static final Duration KILL_GRACE_PERIOD = Duration.ofSeconds(5);
 
     /**
-     * How long renewals may keep failing before the child process is terminated. This timeout
-     * leaves the process enough time to exit before the session's TTL expires.
+     * How long renewals may keep failing before the child process is terminated. This timeout leaves the process enough
+     * time to exit before the session's TTL expires.
      */
     static final Duration RENEWAL_TIMEOUT = TTL.minus(KILL_GRACE_PERIOD).minusSeconds(1);
 
@@ -54,8 +54,8 @@ final class LockSession implements AutoCloseable {
     private volatile boolean ended;
 
     /**
-     * The {@linkplain Clock#nanos time} at which the last successful renewal was sent. Until the
-     * first renewal succeeds, this is the time at which the request to create the session was sent.
+     * The {@linkplain Clock#nanos time} at which the last successful renewal was sent. Until the first renewal
+     * succeeds, this is the time at which the request to create the session was sent.
      */
     private volatile long lastRenewalNanos;
 
@@ -71,18 +71,15 @@ final class LockSession implements AutoCloseable {
     /**
      * Creates a session and starts renewing it.
      *
-     * @param retries how many times in a row a failed read is retried while monitoring a held lock.
-     *     If the last retry also fails, the lock is considered lost.
-     * @param isExclusive whether the session is for an exclusive lock. Only then do the servers
-     *     invalidate it when its node fails. A semaphore has no lock-delay, so another client could
-     *     take the slot as soon as the session is invalidated, while the child process is still
-     *     running.
+     * @param retries how many times in a row a failed read is retried while monitoring a held lock. If the last retry
+     *     also fails, the lock is considered lost.
+     * @param isExclusive whether the session is for an exclusive lock. Only then do the servers invalidate it when its
+     *     node fails. A semaphore has no lock-delay, so another client could take the slot as soon as the session is
+     *     invalidated, while the child process is still running.
      */
-    static LockSession create(
-            AgentConnection agent, String name, long retries, boolean isExclusive, Clock clock) {
+    static LockSession create(AgentConnection agent, String name, long retries, boolean isExclusive, Clock clock) {
         long startNanos = clock.nanos();
-        Map<String, Object> session =
-                new TreeMap<>(Map.of("Name", name, "TTL", TTL.toSeconds() + "s"));
+        Map<String, Object> session = new TreeMap<>(Map.of("Name", name, "TTL", TTL.toSeconds() + "s"));
         if (!isExclusive) {
             session.put("NodeChecks", List.of());
             // No other client removes the contender key of a process that has crashed.
@@ -130,8 +127,8 @@ final class LockSession implements AutoCloseable {
     }
 
     /**
-     * Returns how long to wait before the next renewal. The time that the previous request took is
-     * subtracted, because it also counts toward {@code RENEWAL_TIMEOUT}.
+     * Returns how long to wait before the next renewal. The time that the previous request took is subtracted, because
+     * it also counts toward {@code RENEWAL_TIMEOUT}.
      */
     static Duration renewalDelay(boolean succeeded, Duration elapsed) {
         Duration delay = (succeeded ? RENEWAL_INTERVAL : RETRY_DELAY).minus(elapsed);
@@ -139,8 +136,8 @@ final class LockSession implements AutoCloseable {
     }
 
     /**
-     * Blocks until {@code RENEWAL_TIMEOUT} has passed since the last successful renewal. At that
-     * point the session may soon expire, and another client could acquire the lock.
+     * Blocks until {@code RENEWAL_TIMEOUT} has passed since the last successful renewal. At that point the session may
+     * soon expire, and another client could acquire the lock.
      */
     void awaitRenewalOverdue() throws InterruptedException {
         while (true) {
@@ -153,8 +150,8 @@ final class LockSession implements AutoCloseable {
     }
 
     /**
-     * Sends a session request. Returns null if the agent does not respond, in which case the
-     * session may still be valid.
+     * Sends a session request. Returns null if the agent does not respond, in which case the session may still be
+     * valid.
      */
     private @Nullable Response tryToSend(String verb) {
         try {
@@ -175,19 +172,17 @@ final class LockSession implements AutoCloseable {
     }
 
     Pairs read(String path, boolean recurse, long index) {
-        var urlQuery =
-                new UrlQuery()
-                        .add("consistent", "")
-                        .addIf(recurse, "recurse", "")
-                        .addIf(index != 0, "index", Long.toString(index))
-                        .addIf(index != 0, "wait", BLOCKING_WAIT);
+        var urlQuery = new UrlQuery()
+                .add("consistent", "")
+                .addIf(recurse, "recurse", "")
+                .addIf(index != 0, "index", Long.toString(index))
+                .addIf(index != 0, "wait", BLOCKING_WAIT);
         Response response = agent.send("failed to read lock", "GET", path, urlQuery, new byte[0]);
         if (response.status() == 404) {
             return new Pairs(response.index().orElse(0), List.of());
         }
         agent.requireOk("failed to read lock", response);
-        return new Pairs(
-                response.index().orElse(0), List.of(decode(response.body(), KvPair[].class)));
+        return new Pairs(response.index().orElse(0), List.of(decode(response.body(), KvPair[].class)));
     }
 
     /** A query that checks whether the lock is still held. */
@@ -202,8 +197,8 @@ final class LockSession implements AutoCloseable {
     }
 
     /**
-     * Blocks until the probe reports that the lock is lost. Also returns if the probe keeps failing
-     * after the configured number of retries, because the state of the lock is then unknown.
+     * Blocks until the probe reports that the lock is lost. Also returns if the probe keeps failing after the
+     * configured number of retries, because the state of the lock is then unknown.
      */
     void awaitLockLoss(LockProbe probe) throws InterruptedException {
         var cursor = new QueryCursor(clock, Duration.ZERO, _ -> RETRY_DELAY);

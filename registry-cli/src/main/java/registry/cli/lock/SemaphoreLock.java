@@ -13,16 +13,16 @@ import registry.cli.terminal.CommandException;
 import registry.common.client.UrlQuery;
 
 /**
- * A lock with a limited number of holders. Each contender acquires its own key under the prefix,
- * named after its session ID. The {@code .lock} key lists the holders and is updated with
- * check-and-set. A listed holder is ignored if it no longer holds its contender key.
+ * A lock with a limited number of holders. Each contender acquires its own key under the prefix, named after its
+ * session ID. The {@code .lock} key lists the holders and is updated with check-and-set. A listed holder is ignored if
+ * it no longer holds its contender key.
  *
  * @param prefix the KV prefix, which is empty or ends with a slash
  */
 record SemaphoreLock(LockSession session, String prefix, int limit) implements ClusterLock {
     /**
-     * The value of the KV {@code Flags} field by which Consul clients recognize semaphore keys. In
-     * hexadecimal, the value is 0xe0f69a2baa414de0.
+     * The value of the KV {@code Flags} field by which Consul clients recognize semaphore keys. In hexadecimal, the
+     * value is 0xe0f69a2baa414de0.
      */
     static final String FLAGS = "16210313421097356768";
 
@@ -39,8 +39,7 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
      *
      * @param index the index for the next blocking query
      * @param lockIndex the ModifyIndex of the {@code .lock} key, or 0 if that key does not exist
-     * @param holders the sessions that are listed in the {@code .lock} key and are also in {@code
-     *     contenders}
+     * @param holders the sessions that are listed in the {@code .lock} key and are also in {@code contenders}
      * @param contenders the sessions that hold a contender key under the prefix
      */
     private record View(long index, long lockIndex, Set<String> holders, Set<String> contenders) {}
@@ -68,8 +67,7 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
         Content content = content(lock);
         int storedLimit = content.limit();
         if (storedLimit != limit) {
-            throw new CommandException(
-                    "semaphore limit conflict (lock: %d, local: %d)".formatted(storedLimit, limit));
+            throw new CommandException("semaphore limit conflict (lock: %d, local: %d)".formatted(storedLimit, limit));
         }
         var holders = new TreeSet<>(content.holders().keySet());
         holders.retainAll(contenders);
@@ -85,8 +83,7 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
     }
 
     private boolean write(Set<String> holders, long lockIndex) {
-        var content =
-                new Content(limit, holders.stream().collect(Collectors.toMap(id -> id, _ -> true)));
+        var content = new Content(limit, holders.stream().collect(Collectors.toMap(id -> id, _ -> true)));
         return session.write(
                 lockPath(),
                 new UrlQuery().add("cas", Long.toString(lockIndex)).add("flags", FLAGS),
@@ -103,8 +100,7 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
         while (true) {
             View view = view(index);
             if (!view.contenders().contains(session.id())) {
-                throw new CommandException(
-                        "the session was invalidated while waiting for the semaphore");
+                throw new CommandException("the session was invalidated while waiting for the semaphore");
             }
             index = view.index();
             if (view.holders().size() < limit) {
@@ -148,8 +144,6 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
         View view = view(0);
         return view.contenders().isEmpty()
                 && (view.lockIndex() == 0
-                        || session.delete(
-                                lockPath(),
-                                new UrlQuery().add("cas", Long.toString(view.lockIndex()))));
+                        || session.delete(lockPath(), new UrlQuery().add("cas", Long.toString(view.lockIndex()))));
     }
 }

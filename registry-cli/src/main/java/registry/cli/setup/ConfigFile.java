@@ -87,9 +87,7 @@ record ConfigFile(Path directory) {
     private static boolean shareWithAgent(Path file) throws IOException {
         try {
             GroupPrincipal group =
-                    file.getFileSystem()
-                            .getUserPrincipalLookupService()
-                            .lookupPrincipalByGroupName(AGENT_GROUP);
+                    file.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByGroupName(AGENT_GROUP);
             Files.setAttribute(file, "posix:group", group);
         } catch (UserPrincipalNotFoundException | FileSystemException e) {
             // No package has created the group, or the user is neither root nor a member of it.

@@ -25,11 +25,10 @@ record NodeOptions(boolean isServer, List<String> servers, String datacenter, bo
         if (isServer == flags.isOn("client")) {
             throw CommandException.usageError("Specify either -server or -client.");
         }
-        List<String> servers =
-                flags.all("join").stream()
-                        .flatMap(list -> List.of(list.split(",", -1)).stream())
-                        .map(String::strip)
-                        .toList();
+        List<String> servers = flags.all("join").stream()
+                .flatMap(list -> List.of(list.split(",", -1)).stream())
+                .map(String::strip)
+                .toList();
         for (String address : servers) {
             if (address.contains("=")) {
                 // The entry may contain credentials.
@@ -38,30 +37,26 @@ record NodeOptions(boolean isServer, List<String> servers, String datacenter, bo
             }
             if (!ADDRESS.matcher(address).matches()) {
                 throw new CommandException(
-                        "Invalid -join address \"%s\": expected an IP address or a host name."
-                                .formatted(address));
+                        "Invalid -join address \"%s\": expected an IP address or a host name.".formatted(address));
             }
         }
         if (Set.copyOf(servers).size() < servers.size()) {
             throw new CommandException(
-                    "Invalid -join \"%s\": list each server once."
-                            .formatted(String.join(",", servers)));
+                    "Invalid -join \"%s\": list each server once.".formatted(String.join(",", servers)));
         }
         if (!isServer && servers.isEmpty()) {
-            throw CommandException.usageError(
-                    "A client agent needs -join with the addresses of the servers.");
+            throw CommandException.usageError("A client agent needs -join with the addresses of the servers.");
         }
         if (!flags.isGiven("acl")) {
             throw CommandException.usageError(
                     "Specify -acl to require ACL tokens, or -acl=false to give every API client full access. Make the same choice on all nodes.");
         }
-        return new NodeOptions(
-                isServer, servers, flags.get("datacenter", DEFAULT_DATACENTER), flags.isOn("acl"));
+        return new NodeOptions(isServer, servers, flags.get("datacenter", DEFAULT_DATACENTER), flags.isOn("acl"));
     }
 
     /**
-     * Returns whether this node can take part in bootstrapping a cluster. A server with one join
-     * address cannot: with {@code bootstrap_expect = 1}, it could elect itself instead of joining.
+     * Returns whether this node can take part in bootstrapping a cluster. A server with one join address cannot: with
+     * {@code bootstrap_expect = 1}, it could elect itself instead of joining.
      */
     boolean canBootstrap() {
         return isServer && servers.size() != 1;
@@ -69,11 +64,7 @@ record NodeOptions(boolean isServer, List<String> servers, String datacenter, bo
 
     /** Returns the options of another node of this cluster, given this server's address. */
     NodeOptions forOtherNode(boolean isOtherServer, String ownAddress) {
-        return new NodeOptions(
-                isOtherServer,
-                servers.isEmpty() ? List.of(ownAddress) : servers,
-                datacenter,
-                hasAcls);
+        return new NodeOptions(isOtherServer, servers.isEmpty() ? List.of(ownAddress) : servers, datacenter, hasAcls);
     }
 
     /**
@@ -125,8 +116,7 @@ record NodeOptions(boolean isServer, List<String> servers, String datacenter, bo
         ui_config {
           enabled = true
         }
-        """
-                        .formatted(
+        """.formatted(
                                 quoted(datacenter),
                                 roleSection(),
                                 quoted(bindAddress),
@@ -153,8 +143,7 @@ record NodeOptions(boolean isServer, List<String> servers, String datacenter, bo
         # A new cluster elects its first leader when bootstrap_expect servers have joined.
         server           = true
         bootstrap_expect = %d\
-        """
-                .formatted(Math.max(1, servers.size()));
+        """.formatted(Math.max(1, servers.size()));
     }
 
     private static String snapshotSection() {

@@ -19,9 +19,8 @@ import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 
 /**
- * The {@code registry setup} command. It generates a configuration file, validates it with the
- * agent's loader before writing it, and prints the next commands. It does not start or contact an
- * agent.
+ * The {@code registry setup} command. It generates a configuration file, validates it with the agent's loader before
+ * writing it, and prints the next commands. It does not start or contact an agent.
  */
 public final class SetupCommand {
     private static final String DEFAULT_DIRECTORY = "/etc/consul.d";
@@ -31,8 +30,7 @@ public final class SetupCommand {
 
     private SetupCommand() {}
 
-    public static void run(Flags flags, Terminal terminal, AgentConnection agent)
-            throws IOException {
+    public static void run(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         if (!flags.arguments().isEmpty()) {
             throw CommandException.usageError(
                     "This command takes no arguments. Separate the addresses in -join with commas.");
@@ -54,12 +52,8 @@ public final class SetupCommand {
             rejectExistingConfiguration(file, flags.isOn("force"));
             boolean isReplacement = file.exists();
             boolean isShared = file.write(hcl);
-            terminal.println(
-                    "Wrote %s. It configures %s.%s"
-                            .formatted(
-                                    file.path(),
-                                    role,
-                                    isShared ? "" : " Only your user can read the file."));
+            terminal.println("Wrote %s. It configures %s.%s"
+                    .formatted(file.path(), role, isShared ? "" : " Only your user can read the file."));
             if (isReplacement) {
                 terminal.println("If the agent is already running, restart it.");
             }
@@ -80,8 +74,7 @@ public final class SetupCommand {
     }
 
     /** Returns the key from {@code -encrypt}, or else from the existing file, or else a new key. */
-    private static String key(Flags flags, Terminal terminal, NodeOptions options, ConfigFile file)
-            throws IOException {
+    private static String key(Flags flags, Terminal terminal, NodeOptions options, ConfigFile file) throws IOException {
         if (flags.isGiven("encrypt")) {
             String key = terminal.secret(flags.get("encrypt"), "Gossip key");
             if (key.isEmpty()) {
@@ -92,8 +85,7 @@ public final class SetupCommand {
         }
         Optional<String> existing = file.key();
         if (existing.isEmpty() && !options.canBootstrap()) {
-            throw new CommandException(
-                    """
+            throw new CommandException("""
                     A node that joins a cluster needs the gossip key. To enter it, add -encrypt=-.
                     To create a cluster, use -server and list all of its servers in -join. For a single server, omit -join.\
                     """);
@@ -102,8 +94,8 @@ public final class SetupCommand {
     }
 
     /**
-     * Returns {@code -bind}, or else the host's only private address. The file records that address
-     * because the agent could no longer choose one after the host gains a Docker bridge or a VPN.
+     * Returns {@code -bind}, or else the host's only private address. The file records that address because the agent
+     * could no longer choose one after the host gains a Docker bridge or a VPN.
      */
     private static String bindAddress(Flags flags) {
         if (flags.isGiven("bind")) {
@@ -111,13 +103,11 @@ public final class SetupCommand {
         }
         List<String> found = ConfigLoader.privateAddresses();
         if (found.size() != 1) {
-            throw new CommandException(
-                    "This host has %s. Set -bind to the address at which other nodes reach it."
-                            .formatted(
-                                    found.isEmpty()
-                                            ? "no private IPv4 address"
-                                            : "several private IPv4 addresses (%s)"
-                                                    .formatted(String.join(", ", found))));
+            throw new CommandException("This host has %s. Set -bind to the address at which other nodes reach it."
+                    .formatted(
+                            found.isEmpty()
+                                    ? "no private IPv4 address"
+                                    : "several private IPv4 addresses (%s)".formatted(String.join(", ", found))));
         }
         return found.getFirst();
     }
@@ -125,33 +115,25 @@ public final class SetupCommand {
     private static LoadedConfig load(List<String> otherFiles, String hcl) {
         try {
             return ConfigLoader.load(
-                    new ConfigSources(
-                            false,
-                            otherFiles,
-                            "",
-                            List.of(hcl),
-                            JsonNodeFactory.instance.objectNode()));
+                    new ConfigSources(false, otherFiles, "", List.of(hcl), JsonNodeFactory.instance.objectNode()));
         } catch (ConfigException e) {
             throw invalid(String.valueOf(e.getMessage()));
         }
     }
 
     private static CommandException invalid(String reason) {
-        return new CommandException(
-                "Nothing was written, because the configuration would be invalid: " + reason);
+        return new CommandException("Nothing was written, because the configuration would be invalid: " + reason);
     }
 
-    private static void rejectExistingConfiguration(ConfigFile file, boolean force)
-            throws IOException {
+    private static void rejectExistingConfiguration(ConfigFile file, boolean force) throws IOException {
         for (String other : file.siblings()) {
             ObjectNode settings = ConfigLoader.settingsIn(other);
             List<String> keys = MAIN_KEYS.stream().filter(settings::has).toList();
             if (!keys.isEmpty()) {
-                throw new CommandException(
-                        ("Nothing was written, because %s already configures an agent: it sets %s. "
-                                        + "To keep that configuration, start the agent without "
-                                        + "running setup. To replace it, remove these keys from the file.")
-                                .formatted(other, String.join(", ", keys)));
+                throw new CommandException(("Nothing was written, because %s already configures an agent: it sets %s. "
+                                + "To keep that configuration, start the agent without "
+                                + "running setup. To replace it, remove these keys from the file.")
+                        .formatted(other, String.join(", ", keys)));
             }
         }
         if (file.exists() && !force) {
@@ -184,8 +166,7 @@ public final class SetupCommand {
                 "On each client node, run:",
                 options.forOtherNode(false, address).command(needsBind));
         if (needsBind) {
-            terminal.println(
-                    "\nReplace ADDRESS with the address of the host that runs the command.");
+            terminal.println("\nReplace ADDRESS with the address of the host that runs the command.");
         }
         printStep(terminal, "These commands prompt for the gossip key. Keep it secret:", key);
     }

@@ -13,8 +13,8 @@ public enum Color {
     }
 
     /**
-     * Returns the color for a health summary state, such as {@code healthy}, a check status, or a
-     * gossip member status, such as {@code alive}.
+     * Returns the color for a health summary state, such as {@code healthy}, a check status, or a gossip member status,
+     * such as {@code alive}.
      */
     public static Color ofState(String state) {
         return switch (state) {

@@ -1,9 +1,6 @@
 package registry.cli.terminal;
 
-/**
- * An exception that ends a command with an exit code. A non-empty message is printed to standard
- * error.
- */
+/** An exception that ends a command with an exit code. A non-empty message is printed to standard error. */
 public final class CommandException extends RuntimeException {
     private final int code;
     private final Usage usage;
@@ -35,8 +32,8 @@ public final class CommandException extends RuntimeException {
     }
 
     /**
-     * Returns an exception for invalid arguments. The usage is printed to standard output, as
-     * Consul does for some commands.
+     * Returns an exception for invalid arguments. The usage is printed to standard output, as Consul does for some
+     * commands.
      */
     public static CommandException usageErrorOnStdout(String message) {
         return new CommandException(message, 1, Usage.ON_STANDARD_OUTPUT);

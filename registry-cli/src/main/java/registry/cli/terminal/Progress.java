@@ -6,8 +6,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A status line on standard error for a long-running operation. The line is shown only on a
- * terminal. It appears after one second and is erased when this object is closed.
+ * A status line on standard error for a long-running operation. The line is shown only on a terminal. It appears after
+ * one second and is erased when this object is closed.
  */
 public final class Progress implements AutoCloseable {
     private static final Duration INITIAL_DELAY = Duration.ofSeconds(1);
@@ -18,13 +18,7 @@ public final class Progress implements AutoCloseable {
     private final @Nullable Thread thread;
 
     private Progress(PrintStream err, boolean isEnabled, Supplier<String> status) {
-        thread =
-                isEnabled
-                        ? Thread.ofPlatform()
-                                .daemon()
-                                .name("progress")
-                                .start(() -> draw(err, status))
-                        : null;
+        thread = isEnabled ? Thread.ofPlatform().daemon().name("progress").start(() -> draw(err, status)) : null;
     }
 
     /**
@@ -37,9 +31,8 @@ public final class Progress implements AutoCloseable {
     }
 
     /**
-     * Starts the status line for an operation that writes to standard output while it runs. The
-     * line is shown only if standard output is redirected. On a terminal, the line and the output
-     * would overwrite each other.
+     * Starts the status line for an operation that writes to standard output while it runs. The line is shown only if
+     * standard output is redirected. On a terminal, the line and the output would overwrite each other.
      */
     public static Progress startIfOutputRedirected(Terminal terminal, Supplier<String> status) {
         return new Progress(terminal.err(), terminal.isErrTty() && !terminal.isOutTty(), status);
@@ -65,10 +58,7 @@ public final class Progress implements AutoCloseable {
         }
     }
 
-    /**
-     * Erases the status line. Blocks until the line is gone, so that later output is not erased
-     * with it.
-     */
+    /** Erases the status line. Blocks until the line is gone, so that later output is not erased with it. */
     @Override
     public void close() {
         if (thread == null) {

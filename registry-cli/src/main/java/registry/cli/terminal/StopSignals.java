@@ -4,8 +4,8 @@ import java.util.List;
 import registry.common.os.SignalHandler;
 
 /**
- * Handles SIGINT and SIGTERM for the commands that run until they are stopped. In Consul, such a
- * stop is a success, whereas the JVM would exit with 128 plus the signal's number.
+ * Handles SIGINT and SIGTERM for the commands that run until they are stopped. In Consul, such a stop is a success,
+ * whereas the JVM would exit with 128 plus the signal's number.
  */
 public final class StopSignals {
     private StopSignals() {}

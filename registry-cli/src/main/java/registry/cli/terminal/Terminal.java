@@ -15,8 +15,8 @@ import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 
 /**
- * The standard streams and environment variables of a command. Tests create an instance with their
- * own streams and variables.
+ * The standard streams and environment variables of a command. Tests create an instance with their own streams and
+ * variables.
  *
  * @param isOutTty whether standard output is an interactive terminal
  * @param isErrTty whether standard error is an interactive terminal
@@ -34,8 +34,8 @@ public record Terminal(
     }
 
     /**
-     * Returns the command line that runs a script in the user's shell. That is {@code $SHELL}, or
-     * {@code /bin/sh} if the variable is empty or names a program that only rejects logins.
+     * Returns the command line that runs a script in the user's shell. That is {@code $SHELL}, or {@code /bin/sh} if
+     * the variable is empty or names a program that only rejects logins.
      */
     public List<String> inShell(String script) {
         String shell = variable("SHELL");
@@ -43,8 +43,8 @@ public record Terminal(
     }
 
     /**
-     * Prints a line to standard output, terminated by LF on every platform as in Consul. Control
-     * characters other than newlines and tabs are replaced; see {@link #printable}.
+     * Prints a line to standard output, terminated by LF on every platform as in Consul. Control characters other than
+     * newlines and tabs are replaced; see {@link #printable}.
      */
     public void println(String line) {
         out.print(printable(line, "\n\t") + "\n");
@@ -52,9 +52,8 @@ public record Terminal(
     }
 
     /**
-     * Prints a line like {@link #println}, with the characters from {@code start} to {@code end} in
-     * color. Color is only used on a terminal, and is disabled by {@code NO_COLOR} (see
-     * no-color.org) and {@code TERM=dumb}.
+     * Prints a line like {@link #println}, with the characters from {@code start} to {@code end} in color. Color is
+     * only used on a terminal, and is disabled by {@code NO_COLOR} (see no-color.org) and {@code TERM=dumb}.
      */
     public void printHighlighted(String line, int start, int end, Color color) {
         if (!isOutTty || !variable("NO_COLOR").isEmpty() || variable("TERM").equals("dumb")) {
@@ -78,16 +77,13 @@ public record Terminal(
         var result = new StringBuilder(json.length());
         json.chars()
                 .forEach(c ->
-                        result.append(
-                                c == '\n' || !isControl(c)
-                                        ? Character.toString(c)
-                                        : "\\u%04x".formatted(c)));
+                        result.append(c == '\n' || !isControl(c) ? Character.toString(c) : "\\u%04x".formatted(c)));
         return result.toString();
     }
 
     /**
-     * Replaces control and format characters with question marks. Names and check output are
-     * untrusted, and could otherwise move the cursor or change the color or text direction.
+     * Replaces control and format characters with question marks. Names and check output are untrusted, and could
+     * otherwise move the cursor or change the color or text direction.
      *
      * @param allowed the control characters to preserve
      */
@@ -108,8 +104,8 @@ public record Terminal(
     }
 
     /**
-     * Returns the data for an argument: standard input for {@code -}, the contents of a file for
-     * {@code @FILE}, and otherwise the argument itself.
+     * Returns the data for an argument: standard input for {@code -}, the contents of a file for {@code @FILE}, and
+     * otherwise the argument itself.
      */
     public byte[] data(String argument) throws IOException {
         if (argument.equals("-")) {
@@ -125,8 +121,8 @@ public record Terminal(
     }
 
     /**
-     * Returns the secret for an argument like {@link #text}, without surrounding whitespace. For
-     * {@code -}, reads only one line. On a terminal, prompts for that line and does not echo it.
+     * Returns the secret for an argument like {@link #text}, without surrounding whitespace. For {@code -}, reads only
+     * one line. On a terminal, prompts for that line and does not echo it.
      */
     public String secret(String argument, String prompt) throws IOException {
         if (!argument.equals("-")) {
@@ -137,14 +133,13 @@ public record Terminal(
             char[] typed = console.readPassword("%s: ", prompt);
             return typed == null ? "" : new String(typed).strip();
         }
-        String line =
-                new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8)).readLine();
+        String line = new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8)).readLine();
         return line == null ? "" : line.strip();
     }
 
     /**
-     * Returns a stream of the data that a command-line argument specifies. For {@code @FILE}, the
-     * stream reads that file. For any other argument, the stream contains the argument's own text.
+     * Returns a stream of the data that a command-line argument specifies. For {@code @FILE}, the stream reads that
+     * file. For any other argument, the stream contains the argument's own text.
      */
     public static InputStream open(String argument) {
         if (!argument.startsWith("@")) {
@@ -154,8 +149,7 @@ public record Terminal(
         try {
             return DurableFiles.open(Path.of(name));
         } catch (IOException e) {
-            throw new CommandException(
-                    "Error! Failed to read file: open " + name + ": " + DurableFiles.reason(e));
+            throw new CommandException("Error! Failed to read file: open " + name + ": " + DurableFiles.reason(e));
         }
     }
 }

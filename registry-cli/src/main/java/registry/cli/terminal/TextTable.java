@@ -14,10 +14,7 @@ public final class TextTable {
     private final int gap;
     private final List<List<String>> rows = new ArrayList<>();
 
-    /**
-     * Creates a table with {@code gap} spaces between the widest cell of a column and the next
-     * column.
-     */
+    /** Creates a table with {@code gap} spaces between the widest cell of a column and the next column. */
     public TextTable(int gap) {
         this.gap = gap;
     }

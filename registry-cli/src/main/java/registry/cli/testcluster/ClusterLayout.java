@@ -6,19 +6,14 @@ import java.util.List;
 import registry.common.net.IpAddresses;
 
 /**
- * The size, addresses and files of a test cluster. The ports are consecutive: first the control
- * API, and then the ports of each agent.
+ * The size, addresses and files of a test cluster. The ports are consecutive: first the control API, and then the ports
+ * of each agent.
  *
  * @param listen the address of the control API and of the agents' HTTP and DNS listeners
  * @param configFiles the configuration files of every agent
  */
 record ClusterLayout(
-        int servers,
-        int clients,
-        InetAddress listen,
-        int controlPort,
-        Path directory,
-        List<String> configFiles) {
+        int servers, int clients, InetAddress listen, int controlPort, Path directory, List<String> configFiles) {
     /** The address of all gossip and RPC listeners. */
     static final String PEER_HOST = "127.0.0.1";
 
@@ -40,11 +35,10 @@ record ClusterLayout(
     }
 
     /**
-     * Returns the {@code HOST:PORT} at which a test reaches a port on {@link #listen}. The wildcard
-     * address is reported as loopback, which is also correct for a container's published ports.
+     * Returns the {@code HOST:PORT} at which a test reaches a port on {@link #listen}. The wildcard address is reported
+     * as loopback, which is also correct for a container's published ports.
      */
     String clientAddress(int port) {
-        return IpAddresses.withPort(
-                listen.isAnyLocalAddress() ? PEER_HOST : IpAddresses.shortest(listen), port);
+        return IpAddresses.withPort(listen.isAnyLocalAddress() ? PEER_HOST : IpAddresses.shortest(listen), port);
     }
 }

@@ -29,8 +29,8 @@ record ClusterObserver(List<TestAgent> agents) {
     }
 
     /**
-     * Returns the server that reports itself as the leader, if it reaches a majority of the voters
-     * and they agree. The result is never a server that was just killed, frozen or cut off.
+     * Returns the server that reports itself as the leader, if it reaches a majority of the voters and they agree. The
+     * result is never a server that was just killed, frozen or cut off.
      */
     Optional<TestAgent> leader() throws InterruptedException {
         for (TestAgent server : servers()) {
@@ -74,10 +74,9 @@ record ClusterObserver(List<TestAgent> agents) {
      *
      * <ol>
      *   <li>Every running agent has finished starting, and lists the agents it can reach as alive.
-     *   <li>There is a leader. If a server is still stopped, frozen or cut off, a quorum may be
-     *       impossible. Without a leader, the wait then ends here.
-     *   <li>The agents on its side of the partition use it, and their {@code serfHealth} checks
-     *       pass.
+     *   <li>There is a leader. If a server is still stopped, frozen or cut off, a quorum may be impossible. Without a
+     *       leader, the wait then ends here.
+     *   <li>The agents on its side of the partition use it, and their {@code serfHealth} checks pass.
      *   <li>Their catalog nodes and Raft peers belong to their current data directories.
      * </ol>
      *
@@ -85,8 +84,7 @@ record ClusterObserver(List<TestAgent> agents) {
      * @param checksIdentities whether to run the last step, which is needed only after a fault
      * @return the leader, if there is one
      */
-    Optional<TestAgent> awaitRecovery(
-            List<TestAgent> expected, boolean checksIdentities, Deadline deadline)
+    Optional<TestAgent> awaitRecovery(List<TestAgent> expected, boolean checksIdentities, Deadline deadline)
             throws IOException, InterruptedException {
         for (TestAgent agent : expected) {
             agent.execute(Command.PING, "", deadline);
@@ -134,22 +132,18 @@ record ClusterObserver(List<TestAgent> agents) {
         }
     }
 
-    private void requireCurrentIdentities(TestAgent leader)
-            throws IOException, InterruptedException {
+    private void requireCurrentIdentities(TestAgent leader) throws IOException, InterruptedException {
         List<Node> nodes = leader.list("/v1/catalog/nodes", Node[].class);
         JsonNode configuration = leader.get("/v1/operator/raft/configuration");
-        List<RaftServer> peers =
-                Json.mapper().treeToValue(configuration, RaftConfiguration.class).servers();
+        List<RaftServer> peers = Json.mapper()
+                .treeToValue(configuration, RaftConfiguration.class)
+                .servers();
         for (TestAgent agent : reachableFrom(leader)) {
             String id = nodeId(agent);
-            require(
-                    nodes.stream().anyMatch(node -> node.id().equals(id)),
-                    "%s has not registered its node",
-                    agent);
+            require(nodes.stream().anyMatch(node -> node.id().equals(id)), "%s has not registered its node", agent);
             require(
                     !agent.isServer()
-                            || peers.stream()
-                                    .anyMatch(peer -> peer.id().equals(id) && peer.voter()),
+                            || peers.stream().anyMatch(peer -> peer.id().equals(id) && peer.voter()),
                     "%s is not a voter",
                     agent);
         }
@@ -157,20 +151,15 @@ record ClusterObserver(List<TestAgent> agents) {
     }
 
     /** Checks that the leader's agents and the catalog no longer consider an agent alive. */
-    void requireFailed(TestAgent failed, TestAgent leader)
-            throws IOException, InterruptedException {
+    void requireFailed(TestAgent failed, TestAgent leader) throws IOException, InterruptedException {
         for (TestAgent agent : reachableFrom(leader)) {
             List<Member> members = members(agent);
             require(!isAlive(members, failed), "%s still lists %s as alive", agent, failed);
         }
-        require(
-                !passingNodes(leader).contains(failed.name()),
-                "serfHealth of %s is still passing",
-                failed);
+        require(!passingNodes(leader).contains(failed.name()), "serfHealth of %s is still passing", failed);
     }
 
-    private static List<String> passingNodes(TestAgent agent)
-            throws IOException, InterruptedException {
+    private static List<String> passingNodes(TestAgent agent) throws IOException, InterruptedException {
         return agent.list("/v1/health/state/passing", HealthCheck[].class).stream()
                 .filter(check -> check.checkId().equals(HealthCheck.SERF_HEALTH))
                 .map(HealthCheck::node)
@@ -182,11 +171,15 @@ record ClusterObserver(List<TestAgent> agents) {
     }
 
     private static Optional<Member> find(List<Member> members, TestAgent agent) {
-        return members.stream().filter(member -> member.name().equals(agent.name())).findFirst();
+        return members.stream()
+                .filter(member -> member.name().equals(agent.name()))
+                .findFirst();
     }
 
     private static boolean isAlive(List<Member> members, TestAgent agent) {
-        return find(members, agent).filter(member -> member.status() == Member.ALIVE).isPresent();
+        return find(members, agent)
+                .filter(member -> member.status() == Member.ALIVE)
+                .isPresent();
     }
 
     /** Returns the node ID of a running agent. */

@@ -17,8 +17,8 @@ import registry.api.json.Json;
 import registry.common.os.ListenException;
 
 /**
- * The HTTP server of the control API, which {@code test-cluster.yaml} describes. Commands that
- * change the cluster run one at a time. Queries do not wait for them.
+ * The HTTP server of the control API, which {@code test-cluster.yaml} describes. Commands that change the cluster run
+ * one at a time. Queries do not wait for them.
  */
 final class ControlApi {
     private static final String PREFIX = "/v1/";
@@ -51,10 +51,7 @@ final class ControlApi {
         add("wipe-servers", r -> cluster.wipeServers(r.deadline()));
         add("fail", r -> cluster.fail(r.agents(), r.deadline()), "agents");
         add("expire-session", r -> cluster.expireSession(r.text("id"), r.deadline()), "id");
-        add(
-                "transfer-leader",
-                r -> cluster.transferLeader(r.optionalAgent("to"), r.deadline()),
-                "to");
+        add("transfer-leader", r -> cluster.transferLeader(r.optionalAgent("to"), r.deadline()), "to");
         add("reset", r -> cluster.reset(r.deadline()));
     }
 
@@ -70,8 +67,7 @@ final class ControlApi {
         try {
             server.bind(address, 0);
         } catch (IOException e) {
-            throw new ListenException(
-                    "-port", "tcp", address.getHostString(), address.getPort(), e);
+            throw new ListenException("-port", "tcp", address.getHostString(), address.getPort(), e);
         }
         server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
         server.createContext("/", this::handle);
@@ -110,7 +106,10 @@ final class ControlApi {
         }
         if (method.equals("GET") && path.startsWith(LOGS_PREFIX)) {
             return Map.of(
-                    "log", cluster.agent(path.substring(LOGS_PREFIX.length())).process().log());
+                    "log",
+                    cluster.agent(path.substring(LOGS_PREFIX.length()))
+                            .process()
+                            .log());
         }
         if (method.equals("POST") && name.equals("await-leader")) {
             Deadline deadline = read(exchange, Set.of()).deadline();
@@ -135,9 +134,7 @@ final class ControlApi {
     }
 
     private void authenticate(HttpExchange exchange) {
-        String header =
-                Objects.requireNonNullElse(
-                        exchange.getRequestHeaders().getFirst("Authorization"), "");
+        String header = Objects.requireNonNullElse(exchange.getRequestHeaders().getFirst("Authorization"), "");
         if (!MessageDigest.isEqual(authorization, header.getBytes(UTF_8))) {
             exchange.getResponseHeaders().set("WWW-Authenticate", "Bearer");
             throw new ControlException(
@@ -151,8 +148,7 @@ final class ControlApi {
         byte[] body = exchange.getRequestBody().readNBytes(MAX_BODY_BYTES + 1);
         if (body.length > MAX_BODY_BYTES) {
             throw new ControlException(
-                    ControlException.INVALID,
-                    "the request body exceeds " + MAX_BODY_BYTES + " bytes");
+                    ControlException.INVALID, "the request body exceeds " + MAX_BODY_BYTES + " bytes");
         }
         return new ControlRequest(cluster, body, fields);
     }

@@ -31,13 +31,10 @@ final class ControlRequest {
         }
         for (var field : body.properties()) {
             if (!field.getKey().equals("timeout") && !fields.contains(field.getKey())) {
-                throw invalid(
-                        "unknown field \"%s\": expected %s"
-                                .formatted(
-                                        field.getKey(),
-                                        fields.isEmpty()
-                                                ? "timeout"
-                                                : String.join(", ", fields) + " or timeout"));
+                throw invalid("unknown field \"%s\": expected %s"
+                        .formatted(
+                                field.getKey(),
+                                fields.isEmpty() ? "timeout" : String.join(", ", fields) + " or timeout"));
             }
         }
         deadline = new Deadline(body.has("timeout") ? timeout() : Deadline.DEFAULT_TIMEOUT);
@@ -62,7 +59,8 @@ final class ControlRequest {
         return body.path(field).asText();
     }
 
-    @Nullable TestAgent optionalAgent(String field) {
+    @Nullable
+    TestAgent optionalAgent(String field) {
         return body.has(field) ? cluster.agent(text(field)) : null;
     }
 
@@ -79,9 +77,7 @@ final class ControlRequest {
     }
 
     private List<TestAgent> agents(String location, JsonNode names) {
-        if (!names.isArray()
-                || names.isEmpty()
-                || !names.valueStream().allMatch(JsonNode::isTextual)) {
+        if (!names.isArray() || names.isEmpty() || !names.valueStream().allMatch(JsonNode::isTextual)) {
             throw mismatch(location, names, "a list of agent names, such as [\"s1\"]");
         }
         return names.valueStream().map(name -> cluster.agent(name.asText())).toList();
@@ -89,8 +85,7 @@ final class ControlRequest {
 
     private static ControlException mismatch(String location, JsonNode value, String expected) {
         return invalid(
-                "%s is %s: expected %s"
-                        .formatted(location, value.isMissingNode() ? "missing" : value, expected));
+                "%s is %s: expected %s".formatted(location, value.isMissingNode() ? "missing" : value, expected));
     }
 
     private static ControlException invalid(String message) {

@@ -34,17 +34,20 @@ record DataReset(List<TestAgent> agents, TestAgent leader) {
             String name = node.node();
             if (agents.stream().anyMatch(agent -> agent.name().equals(name))) {
                 deregister(
-                        name, "ServiceID", node.services().stream().map(NodeService::id).toList());
+                        name,
+                        "ServiceID",
+                        node.services().stream().map(NodeService::id).toList());
                 deregister(
-                        name, "CheckID", node.checks().stream().map(HealthCheck::checkId).toList());
+                        name,
+                        "CheckID",
+                        node.checks().stream().map(HealthCheck::checkId).toList());
             } else {
                 leader.call("PUT", "/v1/catalog/deregister", Map.of("Node", name));
             }
         }
     }
 
-    private static void deregisterLocal(TestAgent agent, String kind)
-            throws IOException, InterruptedException {
+    private static void deregisterLocal(TestAgent agent, String kind) throws IOException, InterruptedException {
         for (var entry : agent.get("/v1/agent/" + kind + "s").properties()) {
             agent.call("PUT", UrlQuery.path("/v1/agent/" + kind + "/deregister/", entry.getKey()));
         }
@@ -54,8 +57,7 @@ record DataReset(List<TestAgent> agents, TestAgent leader) {
             throws IOException, InterruptedException {
         for (String id : ids) {
             if (!BUILT_IN_IDS.contains(id)) {
-                leader.call(
-                        "PUT", "/v1/catalog/deregister", Map.of("Node", node, requestField, id));
+                leader.call("PUT", "/v1/catalog/deregister", Map.of("Node", node, requestField, id));
             }
         }
     }

@@ -48,17 +48,14 @@ final class Deadline {
      * @throws ControlException with the last reason, if the deadline passes
      */
     <T> T retry(Attempt<T> attempt) throws InterruptedException {
-        for (int delayMillis = 1;
-                ;
-                delayMillis = Math.min(2 * delayMillis, MAX_POLL_INTERVAL_MILLIS)) {
+        for (int delayMillis = 1; ; delayMillis = Math.min(2 * delayMillis, MAX_POLL_INTERVAL_MILLIS)) {
             try {
                 return attempt.run();
             } catch (IOException notYet) {
                 if (Duration.ofNanos(System.nanoTime() - startNanos).compareTo(timeout) >= 0) {
                     throw new ControlException(
                             ControlException.TIMED_OUT,
-                            "timed out after %s: %s"
-                                    .formatted(GoDuration.format(timeout), notYet.getMessage()));
+                            "timed out after %s: %s".formatted(GoDuration.format(timeout), notYet.getMessage()));
                 }
             }
             Thread.sleep(delayMillis);

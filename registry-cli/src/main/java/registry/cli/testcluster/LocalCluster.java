@@ -17,9 +17,9 @@ import registry.cli.testcluster.TestAgent.State;
 import registry.common.client.UrlQuery;
 
 /**
- * The agents of a test cluster and the commands of the control API. Each command blocks until it
- * has taken effect; {@code test-cluster.yaml} has the exact conditions. The caller must not run two
- * commands that change the cluster concurrently.
+ * The agents of a test cluster and the commands of the control API. Each command blocks until it has taken effect;
+ * {@code test-cluster.yaml} has the exact conditions. The caller must not run two commands that change the cluster
+ * concurrently.
  */
 final class LocalCluster {
     private final List<TestAgent> agents = new ArrayList<>();
@@ -45,8 +45,7 @@ final class LocalCluster {
         return awaitHealthy(false, deadline);
     }
 
-    private TestAgent awaitHealthy(boolean hadFaults, Deadline deadline)
-            throws IOException, InterruptedException {
+    private TestAgent awaitHealthy(boolean hadFaults, Deadline deadline) throws IOException, InterruptedException {
         // The leader is missing only if a server has exited at the last moment.
         TestAgent leader = observer.awaitRecovery(agents, hadFaults, deadline).orElse(null);
         return leader == null ? awaitLeader(deadline) : leader;
@@ -56,11 +55,9 @@ final class LocalCluster {
         return agents.stream()
                 .filter(agent -> agent.name().equals(name))
                 .findFirst()
-                .orElseThrow(() ->
-                        new ControlException(
-                                ControlException.NOT_FOUND,
-                                "unknown agent \"%s\": expected one of %s"
-                                        .formatted(name, agents)));
+                .orElseThrow(() -> new ControlException(
+                        ControlException.NOT_FOUND,
+                        "unknown agent \"%s\": expected one of %s".formatted(name, agents)));
     }
 
     /** Returns the state of the agents and the current leader. */
@@ -91,15 +88,13 @@ final class LocalCluster {
         awaitExit(victims, deadline);
     }
 
-    private static void awaitExit(List<TestAgent> victims, Deadline deadline)
-            throws InterruptedException {
+    private static void awaitExit(List<TestAgent> victims, Deadline deadline) throws InterruptedException {
         for (TestAgent agent : victims) {
             deadline.await(() -> require(!agent.process().isAlive(), "%s has not exited", agent));
         }
     }
 
-    void start(List<TestAgent> stopped, Deadline deadline)
-            throws IOException, InterruptedException {
+    void start(List<TestAgent> stopped, Deadline deadline) throws IOException, InterruptedException {
         rejectState(stopped, State.FROZEN, "thaw it instead");
         for (TestAgent agent : stopped) {
             agent.spawn();
@@ -118,8 +113,7 @@ final class LocalCluster {
         observer.awaitRecovery(frozen, true, deadline);
     }
 
-    private static void signal(List<TestAgent> targets, String signal)
-            throws IOException, InterruptedException {
+    private static void signal(List<TestAgent> targets, String signal) throws IOException, InterruptedException {
         for (TestAgent agent : targets) {
             agent.process().signal(signal);
         }
@@ -156,8 +150,7 @@ final class LocalCluster {
         for (int i = 0; i < groups.size(); i++) {
             for (TestAgent agent : groups.get(i)) {
                 if (targets.put(agent, i + 1) != null) {
-                    throw new ControlException(
-                            ControlException.INVALID, "groups: " + agent + " is listed twice");
+                    throw new ControlException(ControlException.INVALID, "groups: " + agent + " is listed twice");
                 }
             }
         }
@@ -186,10 +179,9 @@ final class LocalCluster {
         long servers = victims.stream().filter(TestAgent::isServer).count();
         int total = observer.servers().size();
         if (servers < total && total - servers <= total / 2) {
-            throw conflict(
-                    ("wiping %d of %d servers would leave the others without a quorum permanently; "
-                                    + "wipe fewer servers or all of them")
-                            .formatted(servers, total));
+            throw conflict(("wiping %d of %d servers would leave the others without a quorum permanently; "
+                            + "wipe fewer servers or all of them")
+                    .formatted(servers, total));
         }
         kill(victims, deadline);
         for (TestAgent agent : victims) {
@@ -213,12 +205,9 @@ final class LocalCluster {
         if (node.isNull()) {
             return;
         }
-        for (String id : Json.mapper().treeToValue(node, CatalogNode.class).services().keySet()) {
-            require(
-                    id.equals("consul") || local.has(id),
-                    "the catalog still lists service %s on %s",
-                    id,
-                    agent);
+        for (String id :
+                Json.mapper().treeToValue(node, CatalogNode.class).services().keySet()) {
+            require(id.equals("consul") || local.has(id), "the catalog still lists service %s on %s", id, agent);
         }
     }
 
@@ -242,20 +231,18 @@ final class LocalCluster {
     /** Moves the leadership to a server, or to any other server if {@code target} is null. */
     void transferLeader(@Nullable TestAgent target, Deadline deadline) throws InterruptedException {
         TestAgent previous = awaitLeader(deadline);
-        List<TestAgent> candidates =
-                observer.reachableFrom(previous).stream().filter(TestAgent::isServer).toList();
+        List<TestAgent> candidates = observer.reachableFrom(previous).stream()
+                .filter(TestAgent::isServer)
+                .toList();
         if (target != null && !candidates.contains(target)) {
-            throw conflict(
-                    "%s is not a running server that the leader can reach".formatted(target));
+            throw conflict("%s is not a running server that the leader can reach".formatted(target));
         }
-        TestAgent next =
-                target != null
-                        ? target
-                        : candidates.stream()
-                                .filter(server -> server != previous)
-                                .findFirst()
-                                .orElseThrow(
-                                        () -> conflict("the leader can reach no other server"));
+        TestAgent next = target != null
+                ? target
+                : candidates.stream()
+                        .filter(server -> server != previous)
+                        .findFirst()
+                        .orElseThrow(() -> conflict("the leader can reach no other server"));
         deadline.await(() -> {
             TestAgent leader = observer.requireLeader();
             if (leader != next) {
@@ -269,11 +256,9 @@ final class LocalCluster {
     /** Invalidates a session. Destroying a session has the same effects as its expiration. */
     void expireSession(String id, Deadline deadline) throws InterruptedException {
         List<Session> sessions =
-                deadline.retry(
-                        () -> observer.requireLeader().list("/v1/session/list", Session[].class));
+                deadline.retry(() -> observer.requireLeader().list("/v1/session/list", Session[].class));
         if (sessions.stream().noneMatch(session -> session.id().equals(id))) {
-            throw new ControlException(
-                    ControlException.NOT_FOUND, "session \"" + id + "\" does not exist");
+            throw new ControlException(ControlException.NOT_FOUND, "session \"" + id + "\" does not exist");
         }
         String path = UrlQuery.path("/v1/session/destroy/", id);
         deadline.await(() -> observer.requireLeader().call("PUT", path));
@@ -285,10 +270,9 @@ final class LocalCluster {
             List<TestAgent> witnesses = observer.reachableFrom(leader);
             for (TestAgent victim : victims) {
                 if (witnesses.contains(victim)) {
-                    throw conflict(
-                            ("%s is running and the leader can reach it, so it would refute the "
-                                            + "failure; kill, stop, freeze or isolate it first")
-                                    .formatted(victim));
+                    throw conflict(("%s is running and the leader can reach it, so it would refute the "
+                                    + "failure; kill, stop, freeze or isolate it first")
+                            .formatted(victim));
                 }
             }
             for (TestAgent victim : victims) {

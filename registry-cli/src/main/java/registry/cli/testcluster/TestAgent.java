@@ -27,10 +27,7 @@ import registry.common.net.IpAddresses;
 import registry.common.os.DurableFiles;
 import registry.common.os.HostEnvironment;
 
-/**
- * An agent process of a test cluster. Any thread may query the agent, but only one at a time may
- * change it.
- */
+/** An agent process of a test cluster. Any thread may query the agent, but only one at a time may change it. */
 final class TestAgent {
     /** The environment variable that marks the agents and their check processes for cleanup. */
     static final String CLUSTER_VARIABLE = "REGISTRY_TEST_CLUSTER";
@@ -146,21 +143,18 @@ final class TestAgent {
         command.environment().put(AgentDirectory.VARIABLE, AgentDirectory.valueForChild(directory));
         command.environment().put("REGISTRY_JAVA", System.getProperty("java.home"));
         // The agents of a test rarely run long enough for the optimizing compiler to pay off.
-        command.environment()
-                .merge(
-                        "REGISTRY_JAVA_OPTS",
-                        "-XX:TieredStopAtLevel=1",
-                        (given, own) -> own + " " + given);
+        command.environment().merge("REGISTRY_JAVA_OPTS", "-XX:TieredStopAtLevel=1", (given, own) -> own + " " + given);
         process.start(command);
     }
 
     /**
-     * Deletes the data of the stopped agent, except for its node token. With ACLs, that token lets
-     * the new installation replace its node without an operator.
+     * Deletes the data of the stopped agent, except for its node token. With ACLs, that token lets the new installation
+     * replace its node without an operator.
      */
     void deleteData() throws IOException {
         try (var files = Files.list(directory.resolve("data"))) {
-            for (Path file : files.filter(each -> !each.endsWith("acl-node-secret")).toList()) {
+            for (Path file :
+                    files.filter(each -> !each.endsWith("acl-node-secret")).toList()) {
                 DurableFiles.deleteTree(file);
             }
         }
@@ -170,9 +164,7 @@ final class TestAgent {
         return group;
     }
 
-    /**
-     * Moves this agent to another group. The change needs {@link #updateDropList} on all agents.
-     */
+    /** Moves this agent to another group. The change needs {@link #updateDropList} on all agents. */
     void setGroup(int newGroup) {
         group = newGroup;
     }
@@ -191,8 +183,7 @@ final class TestAgent {
      * @throws IOException if the agent reports an error
      * @throws ControlException if the agent exits
      */
-    void execute(Command command, String argument, Deadline deadline)
-            throws IOException, InterruptedException {
+    void execute(Command command, String argument, Deadline deadline) throws IOException, InterruptedException {
         String id = "response-" + commandCount++;
         deadline.await(() -> {
             requireAlive();
@@ -235,8 +226,7 @@ final class TestAgent {
      * @param body an optional object to send as JSON
      * @throws IOException if the request fails or is rejected
      */
-    JsonNode call(String method, String path, Object... body)
-            throws IOException, InterruptedException {
+    JsonNode call(String method, String path, Object... body) throws IOException, InterruptedException {
         byte[] json = body.length == 0 ? new byte[0] : Json.write(body[0]);
         Response response = client.send(method, path, json, REQUEST_TIMEOUT);
         if (!response.isOk()) {

@@ -28,16 +28,15 @@ import registry.common.harness.CleanupReaper;
 import registry.server.config.AclConfig;
 
 /**
- * The {@code registry test-cluster} command, which runs a {@link LocalCluster} and its {@link
- * ControlApi}. The cluster is removed when standard input is closed or the parent process exits.
+ * The {@code registry test-cluster} command, which runs a {@link LocalCluster} and its {@link ControlApi}. The cluster
+ * is removed when standard input is closed or the parent process exits.
  */
 public final class TestClusterCommand {
     /**
-     * The configuration shared by all agents. It enables gossip encryption, which lets agents
-     * register their own nodes without an ACL token.
+     * The configuration shared by all agents. It enables gossip encryption, which lets agents register their own nodes
+     * without an ACL token.
      */
-    private static final String SETTINGS =
-            """
+    private static final String SETTINGS = """
             {"data_dir": %s, "encrypt": "%s", "retry_join": %s,
              "autopilot": {"server_stabilization_time": "0s"},
              "acl": {"enabled": false, "tokens": {"initial_management": "%s"}}}
@@ -58,9 +57,8 @@ public final class TestClusterCommand {
         int fixedPort = flags.number("port", 0, 0);
         InetAddress listen = listenAddress(flags.get("listen", ClusterLayout.PEER_HOST));
         if (fixedPort + (long) Listener.values().length * (servers + clients) > MAX_PORT) {
-            throw new CommandException(
-                    "Invalid -port, -servers or -clients: the ports of %d agents must not exceed %d"
-                            .formatted(servers + clients, MAX_PORT));
+            throw new CommandException("Invalid -port, -servers or -clients: the ports of %d agents must not exceed %d"
+                    .formatted(servers + clients, MAX_PORT));
         }
         var parent = ProcessHandle.current().parent();
         int portCount = ClusterLayout.portCount(servers + clients);
@@ -68,7 +66,8 @@ public final class TestClusterCommand {
             int port = claim == null ? fixedPort : claim.getLocalPort() + 1;
             Path directory = createDirectory(terminal);
             Thread.ofPlatform().daemon().start(() -> exitAtEndOfInput(terminal.in()));
-            var files = new ArrayList<>(List.of(directory.resolve("settings.json").toString()));
+            var files =
+                    new ArrayList<>(List.of(directory.resolve("settings.json").toString()));
             files.addAll(flags.all("config"));
             start(new ClusterLayout(servers, clients, listen, port, directory, files), terminal);
             // Also watch the parent process, because another process may keep standard input open
@@ -88,21 +87,18 @@ public final class TestClusterCommand {
             return InetAddress.ofLiteral(text);
         } catch (IllegalArgumentException e) {
             throw new CommandException(
-                    "Invalid -listen \"%s\": must be an IP address, such as 0.0.0.0"
-                            .formatted(text));
+                    "Invalid -listen \"%s\": must be an IP address, such as 0.0.0.0".formatted(text));
         }
     }
 
     /**
-     * Creates the cluster's private directory, and arranges the cleanup. If the cleanup misses an
-     * agent that is just starting, that agent exits because its configuration file is gone.
+     * Creates the cluster's private directory, and arranges the cleanup. If the cleanup misses an agent that is just
+     * starting, that agent exits because its configuration file is gone.
      */
     private static Path createDirectory(Terminal terminal) throws IOException {
         String parent = terminal.variable("TMPDIR");
-        Path directory =
-                Files.createTempDirectory(
-                        Path.of(parent.isEmpty() ? "/tmp" : parent).toAbsolutePath(),
-                        "registry-test-");
+        Path directory = Files.createTempDirectory(
+                Path.of(parent.isEmpty() ? "/tmp" : parent).toAbsolutePath(), "registry-test-");
         CleanupReaper.deleteOnExit(directory);
         CleanupReaper.killAllOnExit(TestAgent.CLUSTER_VARIABLE, directory.toString());
         return directory;
@@ -119,13 +115,11 @@ public final class TestClusterCommand {
     }
 
     /** Starts the agents and the control API, and prints the startup line when they are ready. */
-    private static void start(ClusterLayout layout, Terminal terminal)
-            throws IOException, InterruptedException {
+    private static void start(ClusterLayout layout, Terminal terminal) throws IOException, InterruptedException {
         writeSettings(layout);
         var cluster = new LocalCluster(layout, managementToken(layout.configFiles()));
         String secret = UUID.randomUUID().toString();
-        new ControlApi(cluster, secret)
-                .listen(new InetSocketAddress(layout.listen(), layout.controlPort()));
+        new ControlApi(cluster, secret).listen(new InetSocketAddress(layout.listen(), layout.controlPort()));
         TestAgent leader = cluster.awaitFirstStart(new Deadline(Deadline.DEFAULT_TIMEOUT));
         var line = new TreeMap<>(cluster.description(leader.name()));
         line.put("control", "http://" + layout.clientAddress(layout.controlPort()));
@@ -134,11 +128,10 @@ public final class TestClusterCommand {
     }
 
     private static void writeSettings(ClusterLayout layout) throws IOException {
-        List<String> seeds =
-                IntStream.range(0, layout.servers())
-                        .map(server -> layout.port(server, Listener.GOSSIP))
-                        .mapToObj(port -> ClusterLayout.PEER_HOST + ":" + port)
-                        .toList();
+        List<String> seeds = IntStream.range(0, layout.servers())
+                .map(server -> layout.port(server, Listener.GOSSIP))
+                .mapToObj(port -> ClusterLayout.PEER_HOST + ":" + port)
+                .toList();
         byte[] key = UUID.randomUUID().toString().replace("-", "").getBytes(UTF_8);
         Files.writeString(
                 Path.of(layout.configFiles().getFirst()),
@@ -154,20 +147,19 @@ public final class TestClusterCommand {
         if (files.size() == 1) {
             return "";
         }
-        AclConfig acl = ConfigLoader.load(ConfigSources.files(files, "")).config().acl().server();
+        AclConfig acl =
+                ConfigLoader.load(ConfigSources.files(files, "")).config().acl().server();
         return acl.enabled() ? acl.initialManagement() : "";
     }
 
     /**
-     * Reserves {@code count} consecutive free ports below the ephemeral range. Ports are allocated
-     * in blocks. The returned listener occupies the first port of the block to keep other test
-     * clusters from using the block. The reserved ports directly follow the listener's port.
+     * Reserves {@code count} consecutive free ports below the ephemeral range. Ports are allocated in blocks. The
+     * returned listener occupies the first port of the block to keep other test clusters from using the block. The
+     * reserved ports directly follow the listener's port.
      */
     private static ServerSocket claimPorts(int count) throws IOException {
         InetAddress loopback = InetAddress.getLoopbackAddress();
-        for (int first = FIRST_AUTOMATIC_PORT;
-                first + count <= LAST_AUTOMATIC_PORT;
-                first += PORT_BLOCK_SIZE) {
+        for (int first = FIRST_AUTOMATIC_PORT; first + count <= LAST_AUTOMATIC_PORT; first += PORT_BLOCK_SIZE) {
             var claim = new ServerSocket();
             try {
                 claim.bind(new InetSocketAddress(loopback, first));
@@ -179,8 +171,7 @@ public final class TestClusterCommand {
                 claim.close();
             }
         }
-        throw new CommandException(
-                "Failed to find %d consecutive free ports between %d and %d"
-                        .formatted(count, FIRST_AUTOMATIC_PORT, LAST_AUTOMATIC_PORT));
+        throw new CommandException("Failed to find %d consecutive free ports between %d and %d"
+                .formatted(count, FIRST_AUTOMATIC_PORT, LAST_AUTOMATIC_PORT));
     }
 }

@@ -24,8 +24,7 @@ import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 
 /**
- * A certificate authority (CA) that issues certificates with P-256 keys by running the JDK's
- * keytool.
+ * A certificate authority (CA) that issues certificates with P-256 keys by running the JDK's keytool.
  *
  * @param keyEntry the CA's certificate and private key
  * @param directory the directory for keytool's temporary key store
@@ -37,48 +36,36 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
      * @param name the common name, or an empty string for a random one
      * @param domains the DNS domains for which the CA may sign, or an empty list for all
      */
-    static CertificateAuthority create(
-            Path directory, Duration validity, String name, List<String> domains)
+    static CertificateAuthority create(Path directory, Duration validity, String name, List<String> domains)
             throws GeneralSecurityException, IOException, InterruptedException {
-        String commonName =
-                name.isEmpty()
-                        ? "Registry Agent CA " + new BigInteger(127, new SecureRandom())
-                        : name;
-        var extensions =
-                new ArrayList<>(List.of("bc:critical=ca:true", "ku:critical=keyCertSign,cRLSign"));
+        String commonName = name.isEmpty() ? "Registry Agent CA " + new BigInteger(127, new SecureRandom()) : name;
+        var extensions = new ArrayList<>(List.of("bc:critical=ca:true", "ku:critical=keyCertSign,cRLSign"));
         if (!domains.isEmpty()) {
             // The name constraints extension, as specified in RFC 5280, section 4.2.1.10.
             var permitted = new ByteArrayOutputStream();
             for (String domain : domains) {
-                permitted.writeBytes(
-                        der(0x30, der(0x82, domain.getBytes(StandardCharsets.US_ASCII))));
+                permitted.writeBytes(der(0x30, der(0x82, domain.getBytes(StandardCharsets.US_ASCII))));
             }
-            extensions.add(
-                    "2.5.29.30:critical="
-                            + HexFormat.of()
-                                    .formatHex(der(0x30, der(0xa0, permitted.toByteArray()))));
+            extensions.add("2.5.29.30:critical="
+                    + HexFormat.of().formatHex(der(0x30, der(0xa0, permitted.toByteArray()))));
         }
-        PrivateKeyEntry keyEntry =
-                generate(
-                        directory,
-                        null,
-                        "CN=\"%s\", O=Registry, C=US"
-                                .formatted(commonName.replaceAll("[\"\\\\]", "\\\\$0")),
-                        validity,
-                        extensions.toArray(String[]::new));
+        PrivateKeyEntry keyEntry = generate(
+                directory,
+                null,
+                "CN=\"%s\", O=Registry, C=US".formatted(commonName.replaceAll("[\"\\\\]", "\\\\$0")),
+                validity,
+                extensions.toArray(String[]::new));
         return new CertificateAuthority(keyEntry, directory);
     }
 
     /**
      * Reads a CA from PEM files.
      *
-     * @throws IOException if a file cannot be read or is invalid. The message is suitable for
-     *     display to the user.
+     * @throws IOException if a file cannot be read or is invalid. The message is suitable for display to the user.
      */
     static CertificateAuthority read(Path certificate, Path key, Path directory)
             throws GeneralSecurityException, IOException {
-        var keyEntry =
-                TlsFiles.loadKeyPair(new TlsFile("-ca", certificate), new TlsFile("-key", key));
+        var keyEntry = TlsFiles.loadKeyPair(new TlsFile("-ca", certificate), new TlsFile("-key", key));
         return new CertificateAuthority(keyEntry, directory);
     }
 
@@ -89,8 +76,7 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
      * @param addresses the IP addresses of the certificate
      * @param uses the extended key usages, in keytool's syntax
      */
-    PrivateKeyEntry issue(
-            List<String> names, List<String> addresses, String uses, Duration validity)
+    PrivateKeyEntry issue(List<String> names, List<String> addresses, String uses, Duration validity)
             throws GeneralSecurityException, IOException, InterruptedException {
         var alternatives = new ByteArrayOutputStream();
         for (String name : names) {
@@ -129,11 +115,7 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
 
     /** Generates a key pair and a certificate, which is self-signed if {@code signer} is null. */
     private static PrivateKeyEntry generate(
-            Path directory,
-            @Nullable PrivateKeyEntry signer,
-            String subject,
-            Duration validity,
-            String... extensions)
+            Path directory, @Nullable PrivateKeyEntry signer, String subject, Duration validity, String... extensions)
             throws GeneralSecurityException, IOException, InterruptedException {
         String password = UUID.randomUUID().toString();
         var protection = new PasswordProtection(password.toCharArray());

@@ -59,8 +59,7 @@ public record TlsCommands(Path directory) {
         }
         write(
                 prefix,
-                CertificateAuthority.create(
-                                directory, days(flags, "1825"), flags.get("common-name"), permitted)
+                CertificateAuthority.create(directory, days(flags, "1825"), flags.get("common-name"), permitted)
                         .keyEntry(),
                 terminal);
     }
@@ -68,7 +67,8 @@ public record TlsCommands(Path directory) {
     public void issue(Flags flags, Terminal terminal, AgentConnection agent)
             throws GeneralSecurityException, IOException, InterruptedException {
         requireNoArguments(flags);
-        List<Kind> kinds = Stream.of(Kind.values()).filter(kind -> flags.isOn(kind.word)).toList();
+        List<Kind> kinds =
+                Stream.of(Kind.values()).filter(kind -> flags.isOn(kind.word)).toList();
         if (kinds.size() != 1) {
             throw CommandException.usageError("Please provide either -server, -client, or -cli");
         }
@@ -83,16 +83,14 @@ public record TlsCommands(Path directory) {
         Path key = directory.resolve(flags.get("key", domain + "-agent-ca-key.pem"));
         for (Path file : List.of(certificate, key)) {
             if (!Files.isReadable(file)) {
-                String reason =
-                        Files.exists(file) ? "permission denied" : "no such file or directory";
+                String reason = Files.exists(file) ? "permission denied" : "no such file or directory";
                 throw new CommandException("Error reading CA: " + file + ": " + reason);
             }
         }
         List<String> addresses = new ArrayList<>(flags.all("additional-ipaddress"));
         for (String address : addresses) {
             if (!IpAddresses.isIp(address)) {
-                throw new CommandException(
-                        "-additional-ipaddress: \"%s\" is not an IP address".formatted(address));
+                throw new CommandException("-additional-ipaddress: \"%s\" is not an IP address".formatted(address));
             }
         }
         addresses.add("127.0.0.1");
@@ -126,10 +124,7 @@ public record TlsCommands(Path directory) {
         return Duration.ofDays(days);
     }
 
-    /**
-     * Returns {@code stem} followed by the lowest number that no existing certificate or key file
-     * uses.
-     */
+    /** Returns {@code stem} followed by the lowest number that no existing certificate or key file uses. */
     private String freePrefix(String stem) {
         int number = 0;
         while (Files.exists(certificate(stem + number)) || Files.exists(key(stem + number))) {
@@ -155,12 +150,9 @@ public record TlsCommands(Path directory) {
         write(key(prefix), "PRIVATE KEY", key, "rw-------", terminal);
     }
 
-    private static void write(
-            Path file, String pemLabel, byte[] der, String permissions, Terminal terminal)
+    private static void write(Path file, String pemLabel, byte[] der, String permissions, Terminal terminal)
             throws IOException {
-        Files.createFile(
-                file,
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(permissions)));
+        Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(permissions)));
         String text = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(der);
         Files.writeString(
                 file,

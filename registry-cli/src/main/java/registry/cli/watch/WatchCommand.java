@@ -22,14 +22,13 @@ import registry.common.cli.Flags;
 import registry.common.client.RegistryClient;
 
 /**
- * The {@code registry watch} command, which runs a handler on every change or prints the current
- * state. The behavior follows Consul 1.9.8.
+ * The {@code registry watch} command, which runs a handler on every change or prints the current state. The behavior
+ * follows Consul 1.9.8.
  */
 public final class WatchCommand {
     private WatchCommand() {}
 
-    public static void run(Flags flags, Terminal terminal, AgentConnection agent)
-            throws InterruptedException {
+    public static void run(Flags flags, Terminal terminal, AgentConnection agent) throws InterruptedException {
         if (flags.get("type").isEmpty()) {
             throw CommandException.usageError("Watch type must be specified");
         }
@@ -43,31 +42,20 @@ public final class WatchCommand {
         // Fail if the agent is unreachable at startup. Later failures are retried. A health watch
         // probes an endpoint that needs no ACL permission.
         JsonNode probe =
-                agent.getJson(
-                        "Error querying Consul agent",
-                        isHealth ? "/v1/agent/members" : "/v1/agent/self");
+                agent.getJson("Error querying Consul agent", isHealth ? "/v1/agent/members" : "/v1/agent/self");
         String datacenter = probe.at("/0/Tags/dc").asText();
         RegistryClient client = agent.client();
         BiConsumer<IOException, Duration> errorListener =
-                (e, retry) ->
-                        terminal.printError(
-                                "Watch errored: type=%s error=\"%s\" retry=%ds"
-                                        .formatted(
-                                                watch.type(),
-                                                AgentConnection.reason(e, client.agent()),
-                                                retry.toSeconds()));
+                (e, retry) -> terminal.printError("Watch errored: type=%s error=\"%s\" retry=%ds"
+                        .formatted(watch.type(), AgentConnection.reason(e, client.agent()), retry.toSeconds()));
         boolean hasCommand = !flags.arguments().isEmpty();
-        WatchHandler handler =
-                hasCommand
-                        ? script(flags, terminal, isHealth)
-                        : (_, result) -> show(result, terminal);
+        WatchHandler handler = hasCommand ? script(flags, terminal, isHealth) : (_, result) -> show(result, terminal);
         try {
             if (!isHealth) {
                 WatchHandler reporting = reportingFailures(handler, flags, terminal);
                 new WatchLoop(watch, !hasCommand, client, reporting, errorListener).run();
             } else if (hasCommand) {
-                new HealthWatch(watch, client, datacenter, handler, errorListener)
-                        .run(null, _ -> {});
+                new HealthWatch(watch, client, datacenter, handler, errorListener).run(null, _ -> {});
             } else {
                 new HealthWatch(watch, client, datacenter, handler, errorListener).runOnce();
             }
@@ -78,16 +66,7 @@ public final class WatchCommand {
 
     private static ObjectNode parameters(Flags flags) {
         ObjectNode parameters = JsonNodeFactory.instance.objectNode();
-        for (String name :
-                List.of(
-                        "key",
-                        "prefix",
-                        "service",
-                        "state",
-                        "datacenter",
-                        "name",
-                        "filter",
-                        "risk-delay")) {
+        for (String name : List.of("key", "prefix", "service", "state", "datacenter", "name", "filter", "risk-delay")) {
             if (!flags.get(name).isEmpty()) {
                 parameters.put(name.replace('-', '_'), flags.get(name));
             }
@@ -101,9 +80,8 @@ public final class WatchCommand {
         if (flags.isGiven("passingonly")) {
             Boolean passing = GoBool.parse(flags.get("passingonly"));
             if (passing == null) {
-                throw new CommandException(
-                        "Failed to parse passingonly: \"%s\", expected true or false"
-                                .formatted(flags.get("passingonly")));
+                throw new CommandException("Failed to parse passingonly: \"%s\", expected true or false"
+                        .formatted(flags.get("passingonly")));
             }
             parameters.put("passingonly", passing);
         }
@@ -120,8 +98,7 @@ public final class WatchCommand {
                 _ -> {});
     }
 
-    private static WatchHandler reportingFailures(
-            WatchHandler handler, Flags flags, Terminal terminal) {
+    private static WatchHandler reportingFailures(WatchHandler handler, Flags flags, Terminal terminal) {
         return (index, result) -> {
             try {
                 return handler.handle(index, result);

@@ -13,15 +13,15 @@ import registry.cli.CommandLine;
 
 class AclCommandsTest {
     private static final String ID = "166423ba-beff-2100-7671-580838a3ad2e";
-    private static final String TOKEN =
-            """
+    private static final String TOKEN = """
             {"AccessorID":"166423ba-beff-2100-7671-580838a3ad2e","SecretID":"a65054d4","Description":"t",
             "Policies":[{"ID":"5c2ae66b","Name":"kvp"}],"ServiceIdentities":[{"ServiceName":"web"}],
             "NodeIdentities":[{"NodeName":"n1","Datacenter":"dc1"}],"Local":false,
             "CreateTime":"2026-11-22T12:01:26.83868816Z","Hash":"AP8=","CreateIndex":16,"ModifyIndex":17}
             """;
 
-    @AutoClose private CommandLine line;
+    @AutoClose
+    private CommandLine line;
 
     @BeforeEach
     void start() throws IOException {
@@ -32,20 +32,17 @@ class AclCommandsTest {
     void createsTokenFromFlagsAndPrintsConsulFormat() {
         line.on("PUT /v1/acl/token", 200, TOKEN);
 
-        var result =
-                line.run(
-                        "acl",
-                        "token",
-                        "create",
-                        "-description=t",
-                        "-policy-name=kvp",
-                        "-service-identity=web:dc1,dc2",
-                        "-node-identity=n1:dc1",
-                        "-expires-ttl=1h");
+        var result = line.run(
+                "acl",
+                "token",
+                "create",
+                "-description=t",
+                "-policy-name=kvp",
+                "-service-identity=web:dc1,dc2",
+                "-node-identity=n1:dc1",
+                "-expires-ttl=1h");
 
-        assertThat(result.out())
-                .isEqualTo(
-                        """
+        assertThat(result.out()).isEqualTo("""
                         AccessorID:       166423ba-beff-2100-7671-580838a3ad2e
                         SecretID:         a65054d4
                         Description:      t
@@ -59,11 +56,10 @@ class AclCommandsTest {
                            n1 (Datacenter: dc1)
                         """);
         assertThat(line.requests())
-                .containsExactly(
-                        "PUT /v1/acl/token {\"Description\":\"t\",\"Policies\":[{\"Name\":\"kvp\"}],"
-                                + "\"ServiceIdentities\":[{\"ServiceName\":\"web\",\"Datacenters\":[\"dc1\",\"dc2\"]}],"
-                                + "\"NodeIdentities\":[{\"NodeName\":\"n1\",\"Datacenter\":\"dc1\"}],"
-                                + "\"AccessorID\":\"\",\"SecretID\":\"\",\"Local\":false,\"ExpirationTTL\":\"1h\"}");
+                .containsExactly("PUT /v1/acl/token {\"Description\":\"t\",\"Policies\":[{\"Name\":\"kvp\"}],"
+                        + "\"ServiceIdentities\":[{\"ServiceName\":\"web\",\"Datacenters\":[\"dc1\",\"dc2\"]}],"
+                        + "\"NodeIdentities\":[{\"NodeName\":\"n1\",\"Datacenter\":\"dc1\"}],"
+                        + "\"AccessorID\":\"\",\"SecretID\":\"\",\"Local\":false,\"ExpirationTTL\":\"1h\"}");
     }
 
     @Test
@@ -92,9 +88,7 @@ class AclCommandsTest {
                 .on("GET /v1/acl/roles", 200, "[{\"ID\":\"77aa\"}]")
                 .on("PUT /v1/acl/token", 200, TOKEN);
 
-        line.run(
-                "acl token create -policy-id=166 -policy-id=global-management -role-id=7"
-                        .split(" "));
+        line.run("acl token create -policy-id=166 -policy-id=global-management -role-id=7".split(" "));
 
         assertThat(line.requests().getLast())
                 .contains(
@@ -153,17 +147,9 @@ class AclCommandsTest {
                         200,
                         "[{\"ID\":\"5c2ae66b\",\"Name\":\"kvp\",\"Description\":\"d\",\"Datacenters\":null}]");
 
-        assertThat(
-                        line.run(
-                                        "acl",
-                                        "policy",
-                                        "create",
-                                        "-name=kvp",
-                                        "-rules=acl = \"read\"",
-                                        "-meta")
-                                .out())
-                .isEqualTo(
-                        """
+        assertThat(line.run("acl", "policy", "create", "-name=kvp", "-rules=acl = \"read\"", "-meta")
+                        .out())
+                .isEqualTo("""
                         ID:           5c2ae66b
                         Name:         kvp
                         Description:  d
@@ -175,8 +161,7 @@ class AclCommandsTest {
                         acl = "read"
                         """);
         assertThat(line.run("acl", "policy", "list").out())
-                .isEqualTo(
-                        "kvp:\n   ID:           5c2ae66b\n   Description:  d\n   Datacenters:  \n");
+                .isEqualTo("kvp:\n   ID:           5c2ae66b\n   Description:  d\n   Datacenters:  \n");
     }
 
     @Test
@@ -200,10 +185,7 @@ class AclCommandsTest {
 
     @Test
     void checkPrintsDecidingRule() {
-        line.on(
-                "GET /v1/acl/token/self?expanded=",
-                200,
-                """
+        line.on("GET /v1/acl/token/self?expanded=", 200, """
                 {"AccessorID":"a","AgentACLDefaultPolicy":"deny","ExpandedPolicies":[
                 {"Name":"one","Rules":"service_prefix \\"\\" { policy = \\"read\\" }"},
                 {"Name":"two","Rules":"service \\"web\\" { policy = \\"write\\" }"}]}
@@ -220,8 +202,7 @@ class AclCommandsTest {
 
     @Test
     void checkIgnoresUnknownNamesAndDeniesTokenWithUnreadablePolicy() {
-        String token =
-                """
+        String token = """
                 {"AccessorID":"a","AgentACLDefaultPolicy":"allow","ExpandedPolicies":[
                 {"Name":"one","Rules":"kv = 1 acl = \\"read\\""},{"Name":"two","Rules":"%s"}]}
                 """;
@@ -236,16 +217,11 @@ class AclCommandsTest {
 
     @Test
     void listsDenialsWithMissingRule() {
-        line.on(
-                "GET /v1/acl/denials",
-                200,
-                """
+        line.on("GET /v1/acl/denials", 200, """
                 [{"AccessorID":"00000000-0000-0000-0000-000000000002","Permission":"key:write","Name":"x",
                 "Rule":"key \\"x\\" { policy = \\"write\\" }","Count":214,"SecondsAgo":7}]
                 """);
-        assertThat(line.run("acl", "denials").out())
-                .isEqualTo(
-                        """
+        assertThat(line.run("acl", "denials").out()).isEqualTo("""
                         Count  Last    AccessorID  Rule
                         214    7s ago  anonymous   key "x" { policy = "write" }
                         """);
@@ -259,7 +235,8 @@ class AclCommandsTest {
                 .on("PUT /v1/agent/token/dns", 200, "");
 
         assertThat(line.run("acl", "bootstrap", "-secret-only").out()).isEqualTo("s\n");
-        assertThat(line.run("acl", "token", "create", "-policy-name=p", "-secret-only").out())
+        assertThat(line.run("acl", "token", "create", "-policy-name=p", "-secret-only")
+                        .out())
                 .isEqualTo("s\n");
         line.runWith("s\n", "acl", "set-agent-token", "dns", "-");
         assertThat(line.requests()).endsWith("PUT /v1/agent/token/dns {\"Token\":\"s\"}");
@@ -267,8 +244,7 @@ class AclCommandsTest {
 
     @Test
     void keepsAgentTokenWhenStandardInputIsEmpty() {
-        assertThat(line.runWith("", "acl", "set-agent-token", "dns", "-").err())
-                .contains("is empty");
+        assertThat(line.runWith("", "acl", "set-agent-token", "dns", "-").err()).contains("is empty");
         assertThat(line.requests()).isEmpty();
     }
 

@@ -16,8 +16,11 @@ class AuthMethodCommandsTest {
     private static final String RULE =
             "{\"ID\":\"ab12\",\"AuthMethod\":\"m\",\"Selector\":\"a in value\",\"BindType\":\"role\",\"BindName\":\"r\"}";
 
-    @TempDir private Path dir;
-    @AutoClose private CommandLine line;
+    @TempDir
+    private Path dir;
+
+    @AutoClose
+    private CommandLine line;
 
     @BeforeEach
     void start() throws IOException {
@@ -26,19 +29,9 @@ class AuthMethodCommandsTest {
 
     @Test
     void createsAuthMethodFromFlags() {
-        line.on(
-                "PUT /v1/acl/auth-method",
-                200,
-                "{\"Name\":\"m\",\"Type\":\"jwt\",\"CreateIndex\":3}");
+        line.on("PUT /v1/acl/auth-method", 200, "{\"Name\":\"m\",\"Type\":\"jwt\",\"CreateIndex\":3}");
 
-        var result =
-                line.run(
-                        "acl",
-                        "auth-method",
-                        "create",
-                        "-name=m",
-                        "-type=jwt",
-                        "-config={\"JWKSURL\":\"u\"}");
+        var result = line.run("acl", "auth-method", "create", "-name=m", "-type=jwt", "-config={\"JWKSURL\":\"u\"}");
 
         assertThat(result.out()).isEqualTo("Name:          m\nType:          jwt\n");
         assertThat(line.requests())
@@ -54,8 +47,7 @@ class AuthMethodCommandsTest {
 
         line.run("acl", "binding-rule", "update", "-id=ab", "-bind-name=other");
 
-        assertThat(line.requests())
-                .endsWith("PUT /v1/acl/binding-rule/ab12 " + RULE.replace("\"r\"", "\"other\""));
+        assertThat(line.requests()).endsWith("PUT /v1/acl/binding-rule/ab12 " + RULE.replace("\"r\"", "\"other\""));
     }
 
     @Test
@@ -65,18 +57,10 @@ class AuthMethodCommandsTest {
         Path sink = dir.resolve("token");
 
         var result =
-                line.run(
-                        "login",
-                        "-method=m",
-                        "-bearer-token-file=" + jwt,
-                        "-token-sink-file=" + sink,
-                        "-meta=k=v");
+                line.run("login", "-method=m", "-bearer-token-file=" + jwt, "-token-sink-file=" + sink, "-meta=k=v");
 
         assertThat(result.out() + result.err()).isEmpty();
-        assertThat(line.requests())
-                .singleElement()
-                .asString()
-                .contains("\"BearerToken\":\"a.b.c\"", "{\"k\":\"v\"}");
+        assertThat(line.requests()).singleElement().asString().contains("\"BearerToken\":\"a.b.c\"", "{\"k\":\"v\"}");
         assertThat(sink).hasContent("secret");
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(sink)))
                 .isEqualTo("rw-------");

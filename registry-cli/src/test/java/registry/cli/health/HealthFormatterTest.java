@@ -10,8 +10,7 @@ import registry.api.HealthSummary;
 import registry.api.json.Json;
 
 class HealthFormatterTest {
-    private static final HealthFormatter TEXT =
-            new HealthFormatter(ZonedDateTime.parse("2026-12-22T03:00:00Z"));
+    private static final HealthFormatter TEXT = new HealthFormatter(ZonedDateTime.parse("2026-12-22T03:00:00Z"));
 
     private static List<String> lines(String summary) {
         return TEXT.lines(Json.read(summary.getBytes(UTF_8), HealthSummary.class)).stream()
@@ -21,8 +20,7 @@ class HealthFormatterTest {
 
     @Test
     void showsEachProblemOnceWithItsAdvice() {
-        String summary =
-                """
+        String summary = """
                 {"Message":"Node n3 has left","Leader":false,"Totals":{},"Problems":[
                  {"ID":"node:n'3","Title":"Node n3 has left","Detail":"db is down","Dismissible":true,
                   "Since":"2026-12-22T02:59:00Z",
@@ -45,8 +43,7 @@ class HealthFormatterTest {
 
     @Test
     void showsWhatWasCheckedIfThereAreNoProblems() {
-        String summary =
-                """
+        String summary = """
                 {"Message":"Cluster is healthy","Leader":true,"Problems":[],"Services":12,
                  "Totals":{"PassingInstances":20,"Nodes":6,"Servers":3,"FailureTolerance":1,"LoadBalancers":2}}
                 """;

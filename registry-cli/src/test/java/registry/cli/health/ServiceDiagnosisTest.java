@@ -26,50 +26,40 @@ class ServiceDiagnosisTest {
         return cause(0, node, id, status, output, ids);
     }
 
-    private static String cause(
-            int changes, String node, String id, String status, String output, int... ids) {
+    private static String cause(int changes, String node, String id, String status, String output, int... ids) {
         return """
         {"Node":"%s","CheckID":"%s","Status":"%s","Since":"%s","Output":"%s","Changes":%d,"Instances":[%s]}\
-        """
-                .formatted(
-                        node,
-                        id,
-                        status,
-                        SINCE,
-                        output,
-                        changes,
-                        Arrays.stream(ids)
-                                .mapToObj(each -> "\"web-" + each + "\"")
-                                .collect(Collectors.joining(",")));
+        """.formatted(
+                node,
+                id,
+                status,
+                SINCE,
+                output,
+                changes,
+                Arrays.stream(ids).mapToObj(each -> "\"web-" + each + "\"").collect(Collectors.joining(",")));
     }
 
     /** Returns a health summary with one entry for the service web. */
     private static JsonNode web(int healthy, int instances, String... causes) {
-        String entry =
-                """
+        String entry = """
                 {"Name":"web","Title":"web","Detail":"%d of %d healthy","Since":"%s","Causes":[%s]}\
-                """
-                        .formatted(healthy, instances, SINCE, String.join(",", causes));
-        String problem =
-                """
+                """.formatted(healthy, instances, SINCE, String.join(",", causes));
+        String problem = """
                 {"Kind":"checks_failing","Subject":"service","Title":"web","Services":["web"],"Advice":[{"Text":"run it again"}]}\
                 """;
         return summary(causes.length == 0 ? "" : problem, entry);
     }
 
     private static JsonNode summary(String problems, String states) {
-        return Json.tree(
-                "{\"Leader\":true,\"Complete\":true,\"Problems\":[%s],\"ServiceStates\":[%s]}"
-                        .formatted(problems, states)
-                        .getBytes(UTF_8));
+        return Json.tree("{\"Leader\":true,\"Complete\":true,\"Problems\":[%s],\"ServiceStates\":[%s]}"
+                .formatted(problems, states)
+                .getBytes(UTF_8));
     }
 
-    private static String change(
-            String time, String node, String check, String from, String to, String output) {
+    private static String change(String time, String node, String check, String from, String to, String output) {
         return """
         {"Time":"2026-12-22T%sZ","Node":"%s","CheckID":"%s","ServiceID":"web-2","From":"%s","To":"%s","Output":"%s"}\
-        """
-                .formatted(time, node, check, from, to, output);
+        """.formatted(time, node, check, from, to, output);
     }
 
     private static JsonNode list(String... rows) {
@@ -93,20 +83,18 @@ class ServiceDiagnosisTest {
         return """
         {"node":"lb1","inSync":true,"problem":null,"services":[{"service":"web","up":2,"down":0,"drained":0,
          "differences":[%s]}]}\
-        """
-                .formatted(differences);
+        """.formatted(differences);
     }
 
     @Test
     void showsFailedCheckEarlierChangesAndHaproxyStatus() {
         JsonNode web = web(1, 2, cause("n2", "http", "critical", "refused", 2));
-        JsonNode changes =
-                list(
-                        change("02:51:04.123", "n2", "http", "passing", "critical", "refused"),
-                        change("02:50:58.000", "n2", "disk", "passing", "warning", "91 % full"),
-                        change("02:50:57.500", "n2", "cpu", "warning", "passing", "better"),
-                        change("02:50:57.000", "n1", "disk", "passing", "warning", "elsewhere"),
-                        change("01:50:57.000", "n2", "disk", "warning", "passing", "long ago"));
+        JsonNode changes = list(
+                change("02:51:04.123", "n2", "http", "passing", "critical", "refused"),
+                change("02:50:58.000", "n2", "disk", "passing", "warning", "91 % full"),
+                change("02:50:57.500", "n2", "cpu", "warning", "passing", "better"),
+                change("02:50:57.000", "n1", "disk", "passing", "warning", "elsewhere"),
+                change("01:50:57.000", "n2", "disk", "warning", "passing", "long ago"));
         assertThat(why(web, changes, haproxy("")))
                 .containsExactly(
                         "web: 1 of 2 healthy (since 02:51:04, 4m ago)",
@@ -118,12 +106,11 @@ class ServiceDiagnosisTest {
 
     @Test
     void showsUnreachableAgentWithItsInstances() {
-        JsonNode web =
-                web(
-                        0,
-                        3,
-                        cause("n2", "serfHealth", "critical", "Agent not live", 2, 3),
-                        cause("n1", "http", "critical", "refused", 1));
+        JsonNode web = web(
+                0,
+                3,
+                cause("n2", "serfHealth", "critical", "Agent not live", 2, 3),
+                cause("n1", "http", "critical", "refused", 1));
         assertThat(why(web, list()))
                 .startsWith(
                         "web: 0 of 3 healthy (since 02:51:04, 4m ago)",
@@ -134,20 +121,19 @@ class ServiceDiagnosisTest {
     @Test
     void showsMaintenanceReason() {
         JsonNode web = web(0, 1, cause("n1", "_node_maintenance", "critical", "new disk", 1));
-        assertThat(why(web, list()))
-                .contains("  web-1 on n1: in maintenance (since 02:51:04, 4m ago): new disk");
+        assertThat(why(web, list())).contains("  web-1 on n1: in maintenance (since 02:51:04, 4m ago): new disk");
     }
 
     @Test
     void showsChangeCountOfFlappingCheck() {
-        assertThat(why(web(0, 1, cause(20, "n2", "http", "passing", "no 1", 2)), list()).get(1))
-                .isEqualTo(
-                        "  web-2 on n2: check http is passing but flapping (20 status changes in a minute): no 1");
-        assertThat(why(web(0, 1, cause(20, "n2", "http", "critical", "refused", 2)), list()).get(1))
+        assertThat(why(web(0, 1, cause(20, "n2", "http", "passing", "no 1", 2)), list())
+                        .get(1))
+                .isEqualTo("  web-2 on n2: check http is passing but flapping (20 status changes in a minute): no 1");
+        assertThat(why(web(0, 1, cause(20, "n2", "http", "critical", "refused", 2)), list())
+                        .get(1))
                 .contains(" and flapping (20 status changes in a minute): ");
         JsonNode flappingNode = web(0, 1, cause(6, "n2", "serfHealth", "passing", "", 2));
-        assertThat(why(flappingNode, list()).get(1))
-                .contains("check serfHealth is passing but flapping");
+        assertThat(why(flappingNode, list()).get(1)).contains("check serfHealth is passing but flapping");
     }
 
     @ParameterizedTest
@@ -159,13 +145,11 @@ class ServiceDiagnosisTest {
         "2, http, '', check http was removed on n2",
         "2, '', critical, web-2 was registered on n2"
     })
-    void omitsCheckFailureThatIsNewerThanSummary(
-            int healthy, String check, String to, String expected) {
+    void omitsCheckFailureThatIsNewerThanSummary(int healthy, String check, String to, String expected) {
         String web = "{\"Name\":\"web\",\"Healthy\":%d,\"Instances\":2}".formatted(healthy);
-        JsonNode changes =
-                list(
-                        change("02:55:10.000", "n2", check, "", to, ""),
-                        change("02:50:00.000", "n1", "http", "critical", "passing", ""));
+        JsonNode changes = list(
+                change("02:55:10.000", "n2", check, "", to, ""),
+                change("02:50:00.000", "n1", "http", "critical", "passing", ""));
 
         assertThat(why(summary("", web), changes).get(1)).startsWith("  last change: " + expected);
     }
@@ -177,8 +161,7 @@ class ServiceDiagnosisTest {
                 .containsExactly(
                         "web: no instances are registered",
                         "  last change: web-2 was deregistered on n2 at 02:55:00 (10s ago)");
-        assertThat(why(summary("", ""), list()).getFirst())
-                .contains("no service or node has this name");
+        assertThat(why(summary("", ""), list()).getFirst()).contains("no service or node has this name");
     }
 
     @Test
@@ -187,8 +170,7 @@ class ServiceDiagnosisTest {
         String other =
                 "{\"Subject\":\"haproxy\",\"Services\":[\"db\"],\"Title\":\"HAProxy on lb1 has no available instance of db\"}";
         assertThat(why(summary(other, web), list())).containsExactly("web is healthy");
-        String down =
-                """
+        String down = """
                 {"server":"n2/web-2","address":"10.0.0.2:80","state":"down","reason":"can't connect"}\
                 """;
         assertThat(why(summary(other.replace("db", "web"), web), list(), haproxy(down)))
@@ -201,8 +183,7 @@ class ServiceDiagnosisTest {
 
     @Test
     void namesUnreachableInstanceOnce() {
-        String problem =
-                """
+        String problem = """
                 {"Kind":"haproxy_check_failing","Name":"lb1","Services":["web"],"Title":"n2/web-2 is down"}\
                 """;
         String report = haproxy("{\"server\":\"n2/web-2\",\"state\":\"down\"}");
@@ -213,10 +194,7 @@ class ServiceDiagnosisTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     HAProxy on web1 has no available instance of db | "db" | false
                     HAProxy on lb1 has no available instance of webhooks | "webhooks" | false
                     HAProxy on lb1 has no available instance of WEB | "WEB" | true
@@ -224,9 +202,7 @@ class ServiceDiagnosisTest {
                     HAProxy on lb1 has a problem: cannot read the catalog: timeout | '' | true
                     """)
     void selectsHaproxyProblemsByAffectedServices(String message, String services, boolean shown) {
-        String problem =
-                "{\"Subject\":\"haproxy\",\"Title\":\"%s\",\"Services\":[%s]}"
-                        .formatted(message, services);
+        String problem = "{\"Subject\":\"haproxy\",\"Title\":\"%s\",\"Services\":[%s]}".formatted(message, services);
 
         assertThat(why(summary(problem, ""), list()).contains(message)).isEqualTo(shown);
     }
@@ -242,8 +218,7 @@ class ServiceDiagnosisTest {
 
     @Test
     void showsEveryBackendOfTheService() {
-        String report =
-                """
+        String report = """
                 {"node":"lb1","inSync":true,"services":[{"key":"staging","service":"web","up":1},
                  {"key":"db","service":"db","up":3},{"key":"web","service":"web","down":2}]}\
                 """;
@@ -255,16 +230,10 @@ class ServiceDiagnosisTest {
 
     @Test
     void showsPastOutageAndFailingServersOfHealthyService() {
-        JsonNode changes =
-                list(
-                        """
+        JsonNode changes = list("""
                         {"Time":"2026-12-22T02:55:00Z","CheckID":"_service_state","ServiceName":"web","To":"down","Output":"requests fail"}\
                         """);
-        String report =
-                haproxy("")
-                        .replace(
-                                "\"up\"",
-                                "\"failedPercent\":5,\"failingServers\":[\"n2/web-2\"],\"up\"");
+        String report = haproxy("").replace("\"up\"", "\"failedPercent\":5,\"failingServers\":[\"n2/web-2\"],\"up\"");
         assertThat(why(web(1, 1), changes, report))
                 .endsWith(
                         "  history: web changed to down at 02:55:00 (10s ago): requests fail",

@@ -13,8 +13,7 @@ class JsonArraySplitterTest {
     @ParameterizedTest
     @ValueSource(ints = {1, 2, 7, 100})
     void emitsEachObjectForAnyChunkSize(int chunkSize) throws IOException {
-        List<String> objects =
-                List.of("{\"a\":\"}]\\\\\"}", "{}", "{\"b\":[{\"c\":\"\\\"{\"},[]],\"d\":1}");
+        List<String> objects = List.of("{\"a\":\"}]\\\\\"}", "{}", "{\"b\":[{\"c\":\"\\\"{\"},[]],\"d\":1}");
         byte[] json = ("[\n" + String.join(" ,", objects) + "]").getBytes(UTF_8);
         List<String> found = new ArrayList<>();
         try (var splitter = new JsonArraySplitter(object -> found.add(new String(object, UTF_8)))) {

@@ -23,16 +23,13 @@ import registry.cli.terminal.CommandException;
 class KvImportTest {
     private static final String VALID = "{\"key\":\"a\",\"value\":\"bmV3\"}";
 
-    @AutoClose private final CommandLine line = new CommandLine().on("PUT /v1/kv/a", 200, "true");
+    @AutoClose
+    private final CommandLine line = new CommandLine().on("PUT /v1/kv/a", 200, "true");
 
     KvImportTest() throws IOException {}
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
                     ``                                     | the input is empty
                     {"a":"new"}                            | the input is not an array
                     VALID                                  | the input is not an array
@@ -77,9 +74,7 @@ class KvImportTest {
     void importsFromPipeThatCanBeReadOnlyOnce(@TempDir Path directory) throws Exception {
         String pipe = directory.resolve("pipe").toString();
         assertThat(new ProcessBuilder("mkfifo", pipe).start().waitFor()).isZero();
-        Process writer =
-                new ProcessBuilder("sh", "-c", "echo \"$1\" >\"$0\"", pipe, "[" + VALID + "]")
-                        .start();
+        Process writer = new ProcessBuilder("sh", "-c", "echo \"$1\" >\"$0\"", pipe, "[" + VALID + "]").start();
         try {
             assertThat(line.run("kv", "import", "@" + pipe).out()).isEqualTo("Imported: a\n");
         } finally {
@@ -94,22 +89,18 @@ class KvImportTest {
             var value = new byte[random.nextInt(200)];
             random.nextBytes(value);
             var expected = new KvImportReader.Entry("p/k" + round, random.nextLong(), value);
-            String json =
-                    "[{\"key\":\"k%d\",\"flags\":%s,\"value\":\"%s\"},{\"key\":\"\",\"value\":null}]"
-                            .formatted(
-                                    round,
-                                    Long.toUnsignedString(expected.flags()),
-                                    Base64.getMimeEncoder()
-                                            .encodeToString(value)
-                                            .replace("\r\n", "\\n"));
+            String json = "[{\"key\":\"k%d\",\"flags\":%s,\"value\":\"%s\"},{\"key\":\"\",\"value\":null}]"
+                    .formatted(
+                            round,
+                            Long.toUnsignedString(expected.flags()),
+                            Base64.getMimeEncoder().encodeToString(value).replace("\r\n", "\\n"));
 
             assertThat(read(json))
                     .usingRecursiveComparison()
                     .isEqualTo(List.of(expected, new KvImportReader.Entry("p/", 0, new byte[0])));
             for (int length = 0; length < json.length(); length++) {
                 String truncated = json.substring(0, length);
-                assertThatThrownBy(() -> read(truncated), "%s", truncated)
-                        .isInstanceOf(CommandException.class);
+                assertThatThrownBy(() -> read(truncated), "%s", truncated).isInstanceOf(CommandException.class);
             }
         }
     }

@@ -27,9 +27,9 @@ class LockSessionTest {
             while (now < end) {
                 boolean succeeded = now < start;
                 lastRenewal = succeeded ? now : lastRenewal;
-                Duration elapsed =
-                        Duration.ofMillis(succeeded ? 0 : Math.min(failureMillis, end - now));
-                now += elapsed.plus(LockSession.renewalDelay(succeeded, elapsed)).toMillis();
+                Duration elapsed = Duration.ofMillis(succeeded ? 0 : Math.min(failureMillis, end - now));
+                now += elapsed.plus(LockSession.renewalDelay(succeeded, elapsed))
+                        .toMillis();
             }
             assertThat(Duration.ofMillis(now - lastRenewal))
                     .as("time between renewals around an outage that starts at %d ms", start)
@@ -37,10 +37,7 @@ class LockSessionTest {
         }
     }
 
-    /**
-     * The renewal timeout is measured from the last renewal, not from the moment the lock is
-     * acquired.
-     */
+    /** The renewal timeout is measured from the last renewal, not from the moment the lock is acquired. */
     @Test
     void doesNotWaitWhenRenewalIsAlreadyOverdue() throws IOException {
         var clock = new VirtualClock();
@@ -48,13 +45,7 @@ class LockSessionTest {
         try (var line = new CommandLine()) {
             var environment = Map.of("CONSUL_HTTP_ADDR", line.address());
             var terminal =
-                    new Terminal(
-                            InputStream.nullInputStream(),
-                            System.out,
-                            System.err,
-                            environment,
-                            false,
-                            false);
+                    new Terminal(InputStream.nullInputStream(), System.out, System.err, environment, false, false);
             try (var agent = new AgentConnection(CommandLine.flags("lock"), terminal);
                     var session = new LockSession(agent, "id", 0, clock, lastRenewalNanos)) {
                 // With the interrupt flag set, any attempt to sleep throws.

@@ -17,9 +17,7 @@ class TerminalTest {
         "false, /bin/sh"
     })
     void usesShellOfUserIfItCanRunCommands(String variable, String shell) {
-        var terminal =
-                new Terminal(
-                        System.in, System.out, System.err, Map.of("SHELL", variable), false, false);
+        var terminal = new Terminal(System.in, System.out, System.err, Map.of("SHELL", variable), false, false);
         assertThat(terminal.inShell("a b")).containsExactly(shell, "-c", "a b");
     }
 }

@@ -7,13 +7,12 @@ import org.junit.jupiter.api.Test;
 class TextTableTest {
     @Test
     void trimsTrailingWhitespace() {
-        assertThat(new TextTable(2).row("a", "b").row("long", "").text())
-                .isEqualTo("a     b\nlong");
+        assertThat(new TextTable(2).row("a", "b").row("long", "").text()).isEqualTo("a     b\nlong");
     }
 
     /**
-     * Formatting must take linear time, because service names are untrusted. With quadratic
-     * whitespace trimming, this name would take hours to format.
+     * Formatting must take linear time, because service names are untrusted. With quadratic whitespace trimming, this
+     * name would take hours to format.
      */
     @Test
     void formatsLongRunOfSpacesInLinearTime() {

@@ -35,15 +35,16 @@ import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 
 /**
- * Tests the {@code registry tls} subcommands. The generated certificates are verified with the
- * JDK's certificate parser and path validator.
+ * Tests the {@code registry tls} subcommands. The generated certificates are verified with the JDK's certificate parser
+ * and path validator.
  */
 @Tag("verify")
 class TlsCommandsTest {
     private static final String SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
     private static final String CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
 
-    @TempDir static Path dir;
+    @TempDir
+    static Path dir;
 
     private interface Command {
         void run(Flags flags, Terminal terminal, AgentConnection agent) throws Exception;
@@ -53,20 +54,18 @@ class TlsCommandsTest {
     static void createCa() throws Exception {
         assertThat(ca())
                 .isEqualTo(
-                        "==> Saved %1$s/consul-agent-ca.pem\n==> Saved %1$s/consul-agent-ca-key.pem\n"
-                                .formatted(dir));
+                        "==> Saved %1$s/consul-agent-ca.pem\n==> Saved %1$s/consul-agent-ca-key.pem\n".formatted(dir));
     }
 
     private static String run(String name, Command command, String... words) throws Exception {
         var out = new ByteArrayOutputStream();
-        var terminal =
-                new Terminal(
-                        new ByteArrayInputStream(new byte[0]),
-                        new PrintStream(out, true, UTF_8),
-                        new PrintStream(out, true, UTF_8),
-                        Map.of(),
-                        false,
-                        false);
+        var terminal = new Terminal(
+                new ByteArrayInputStream(new byte[0]),
+                new PrintStream(out, true, UTF_8),
+                new PrintStream(out, true, UTF_8),
+                Map.of(),
+                false,
+                false);
         Flags flags = CommandLine.flags(name);
         flags.parse(List.of(words), Flags.Trailing.NONE);
         try (var agent = new AgentConnection(flags, terminal)) {
@@ -85,15 +84,10 @@ class TlsCommandsTest {
 
     @Test
     void createsCaWithNameAndConstraints() throws Exception {
-        ca(
-                "-domain=d",
-                "-common-name=Our, \"own\" CA",
-                "-name-constraint",
-                "-additional-name-constraint=e");
+        ca("-domain=d", "-common-name=Our, \"own\" CA", "-name-constraint", "-additional-name-constraint=e");
 
         X509Certificate authority = read("d-agent-ca.pem");
-        assertThat(authority.getSubjectX500Principal().getName())
-                .startsWith("CN=Our\\, \\\"own\\\" CA,");
+        assertThat(authority.getSubjectX500Principal().getName()).startsWith("CN=Our\\, \\\"own\\\" CA,");
         assertThat(authority.getCriticalExtensionOIDs()).contains("2.5.29.30");
         assertThat(authority.toString())
                 .containsSubsequence("Permitted", "DNSName: e", "DNSName: d", "DNSName: localhost");
@@ -101,33 +95,25 @@ class TlsCommandsTest {
 
     @Test
     void acceptsOnlyFinalTrueAfterNameConstraint() throws Exception {
-        for (String words :
-                List.of("true", "-name-constraint false", "-name-constraint true -days=1")) {
-            assertThatThrownBy(() -> ca(words.split(" ", -1)))
-                    .hasMessageContaining("Unexpected argument");
+        for (String words : List.of("true", "-name-constraint false", "-name-constraint true -days=1")) {
+            assertThatThrownBy(() -> ca(words.split(" ", -1))).hasMessageContaining("Unexpected argument");
         }
 
         ca("-domain=t", "-name-constraint", "true");
 
-        assertThat(read("t-agent-ca.pem").toString())
-                .containsSubsequence("Permitted", "DNSName: t");
+        assertThat(read("t-agent-ca.pem").toString()).containsSubsequence("Permitted", "DNSName: t");
     }
 
     private X509Certificate read(String file) throws Exception {
-        return (X509Certificate)
-                CertificateFactory.getInstance("X.509")
-                        .generateCertificate(
-                                new ByteArrayInputStream(Files.readAllBytes(dir.resolve(file))));
+        return (X509Certificate) CertificateFactory.getInstance("X.509")
+                .generateCertificate(new ByteArrayInputStream(Files.readAllBytes(dir.resolve(file))));
     }
 
     private void requireSigned(X509Certificate certificate, X509Certificate by) throws Exception {
         var parameters = new PKIXParameters(Set.of(new TrustAnchor(by, null)));
         parameters.setRevocationEnabled(false);
         CertPathValidator.getInstance("PKIX")
-                .validate(
-                        CertificateFactory.getInstance("X.509")
-                                .generateCertPath(List.of(certificate)),
-                        parameters);
+                .validate(CertificateFactory.getInstance("X.509").generateCertPath(List.of(certificate)), parameters);
     }
 
     @Test
@@ -159,36 +145,33 @@ class TlsCommandsTest {
         X509Certificate client = read("west-client-consul-0.pem");
         requireSigned(client, authority);
         assertThat(client.getSubjectX500Principal().getName()).isEqualTo("CN=client.west.consul");
-        assertThat(client.getNotAfter().toInstant())
-                .isBefore(Instant.now().plus(Duration.ofDays(11)));
+        assertThat(client.getNotAfter().toInstant()).isBefore(Instant.now().plus(Duration.ofDays(11)));
         cert("-client", "-dc", "west");
-        assertThat(read("west-client-consul-1.pem").getSerialNumber())
-                .isNotEqualTo(client.getSerialNumber());
+        assertThat(read("west-client-consul-1.pem").getSerialNumber()).isNotEqualTo(client.getSerialNumber());
         cert("-cli");
         assertThat(read("dc1-cli-consul-0.pem").getExtendedKeyUsage()).containsExactly(CLIENT_AUTH);
     }
 
     @Test
     void acceptsCaWithRsaKey() throws Exception {
-        var keytool =
-                new ProcessBuilder(
-                                Path.of(System.getProperty("java.home"), "bin", "keytool")
-                                        .toString(),
-                                "-genkeypair",
-                                "-keyalg",
-                                "RSA",
-                                "-keysize",
-                                "2048",
-                                "-dname",
-                                "CN=ours",
-                                "-ext",
-                                "bc=ca:true",
-                                "-keystore",
-                                dir.resolve("store").toString(),
-                                "-storepass",
-                                "secret")
-                        .redirectErrorStream(true)
-                        .start();
+        var keytool = new ProcessBuilder(
+                        Path.of(System.getProperty("java.home"), "bin", "keytool")
+                                .toString(),
+                        "-genkeypair",
+                        "-keyalg",
+                        "RSA",
+                        "-keysize",
+                        "2048",
+                        "-dname",
+                        "CN=ours",
+                        "-ext",
+                        "bc=ca:true",
+                        "-keystore",
+                        dir.resolve("store").toString(),
+                        "-storepass",
+                        "secret")
+                .redirectErrorStream(true)
+                .start();
         assertThat(keytool.getInputStream().readAllBytes()).isNotNull();
         assertThat(keytool.waitFor()).isZero();
         var store = KeyStore.getInstance(dir.resolve("store").toFile(), "secret".toCharArray());
@@ -204,16 +187,12 @@ class TlsCommandsTest {
     private void write(String file, String pemLabel, byte[] der) throws IOException {
         String text = Base64.getMimeEncoder().encodeToString(der);
         Files.writeString(
-                dir.resolve(file),
-                "-----BEGIN %1$s-----\n%2$s\n-----END %1$s-----\n".formatted(pemLabel, text));
+                dir.resolve(file), "-----BEGIN %1$s-----\n%2$s\n-----END %1$s-----\n".formatted(pemLabel, text));
     }
 
     @Test
     void protectsKeyFileAndDoesNotOverwriteIt() throws Exception {
-        assertThat(
-                        PosixFilePermissions.toString(
-                                Files.getPosixFilePermissions(
-                                        dir.resolve("consul-agent-ca-key.pem"))))
+        assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(dir.resolve("consul-agent-ca-key.pem"))))
                 .isEqualTo("rw-------");
         byte[] before = Files.readAllBytes(dir.resolve("consul-agent-ca-key.pem"));
         assertThatThrownBy(TlsCommandsTest::ca)
@@ -226,8 +205,7 @@ class TlsCommandsTest {
     void rejectsCertificateAndKeyOfDifferentCa() throws Exception {
         ca("-domain", "other");
         cert("-client", "-domain", "other");
-        assertThatThrownBy(() ->
-                        requireSigned(read("dc1-client-other-0.pem"), read("consul-agent-ca.pem")))
+        assertThatThrownBy(() -> requireSigned(read("dc1-client-other-0.pem"), read("consul-agent-ca.pem")))
                 .isInstanceOf(CertPathValidatorException.class);
         assertThatThrownBy(() -> cert("-client", "-key", "other-agent-ca-key.pem"))
                 .isInstanceOf(IOException.class)
@@ -236,14 +214,11 @@ class TlsCommandsTest {
 
     @Test
     void reportsInvalidFlags() {
-        assertThatThrownBy(() -> cert("-server", "-domain", "none"))
-                .hasMessageStartingWith("Error reading CA: ");
-        assertThatThrownBy(TlsCommandsTest::cert)
-                .hasMessage("Please provide either -server, -client, or -cli");
+        assertThatThrownBy(() -> cert("-server", "-domain", "none")).hasMessageStartingWith("Error reading CA: ");
+        assertThatThrownBy(TlsCommandsTest::cert).hasMessage("Please provide either -server, -client, or -cli");
         assertThatThrownBy(() -> cert("-client", "-server"))
                 .hasMessage("Please provide either -server, -client, or -cli");
-        assertThatThrownBy(() -> cert("-client", "-node", "x"))
-                .hasMessage("-node requires -server");
+        assertThatThrownBy(() -> cert("-client", "-node", "x")).hasMessage("-node requires -server");
         assertThatThrownBy(() -> cert("-client", "-additional-ipaddress", "web"))
                 .hasMessageContaining("is not an IP address");
         assertThatThrownBy(() -> cert("-client", "-days", "0")).hasMessageContaining("-days");

@@ -9,14 +9,16 @@ public enum AccessLevel {
     DENY,
     READ,
     /**
-     * Permission to run prefix queries on keys. Such queries require it only if {@code
-     * acl.enable_key_list_policy} is set. Valid only in key rules.
+     * Permission to run prefix queries on keys. Such queries require it only if {@code acl.enable_key_list_policy} is
+     * set. Valid only in key rules.
      */
     LIST,
     WRITE;
 
     public static Optional<AccessLevel> of(String name) {
-        return Arrays.stream(values()).filter(level -> level.toString().equals(name)).findFirst();
+        return Arrays.stream(values())
+                .filter(level -> level.toString().equals(name))
+                .findFirst();
     }
 
     boolean includes(AccessLevel other) {

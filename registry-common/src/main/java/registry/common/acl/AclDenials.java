@@ -10,8 +10,8 @@ import registry.api.json.Strings;
 import registry.common.util.BoundedCache;
 
 /**
- * A record of the requests that lacked an ACL permission in this process. It includes both denied
- * requests and requests that warn mode allowed. This class is thread-safe.
+ * A record of the requests that lacked an ACL permission in this process. It includes both denied requests and requests
+ * that warn mode allowed. This class is thread-safe.
  */
 public final class AclDenials {
     private static final Logger log = LoggerFactory.getLogger(AclDenials.class);
@@ -20,33 +20,27 @@ public final class AclDenials {
 
     private record Occurrences(long count, long nanos) {}
 
-    /**
-     * The maximum length of a recorded resource name. A longer name is truncated and recorded as a
-     * name prefix.
-     */
+    /** The maximum length of a recorded resource name. A longer name is truncated and recorded as a name prefix. */
     private static final int MAX_NAME_LENGTH = 512;
 
     private static final int MAX_BYTES = 2 << 20;
 
-    private static final BoundedCache<MissingPermission, Occurrences> COUNTS =
-            new BoundedCache<>(MAX_BYTES);
+    private static final BoundedCache<MissingPermission, Occurrences> COUNTS = new BoundedCache<>(MAX_BYTES);
 
     private AclDenials() {}
 
     /**
-     * Records a missing permission. If the request was allowed anyway, the first occurrence is
-     * logged as a warning.
+     * Records a missing permission. If the request was allowed anyway, the first occurrence is logged as a warning.
      *
      * @param prefix whether {@code permission.name()} is a prefix rather than an exact name
      * @param denied whether the request was actually denied
      */
     static void record(String accessor, Permission permission, boolean prefix, boolean denied) {
         String name = Strings.truncate(permission.name(), MAX_NAME_LENGTH);
-        var missing =
-                new MissingPermission(
-                        accessor,
-                        new Permission(permission.resource(), permission.access(), name),
-                        prefix || name.length() < permission.name().length());
+        var missing = new MissingPermission(
+                accessor,
+                new Permission(permission.resource(), permission.access(), name),
+                prefix || name.length() < permission.name().length());
         boolean first;
         synchronized (COUNTS) {
             Occurrences before = COUNTS.get(missing);
@@ -83,7 +77,8 @@ public final class AclDenials {
                             permission.name(),
                             rule(missing).toString(),
                             entry.getValue().count(),
-                            TimeUnit.NANOSECONDS.toSeconds(now - entry.getValue().nanos()));
+                            TimeUnit.NANOSECONDS.toSeconds(
+                                    now - entry.getValue().nanos()));
                 })
                 .sorted(Comparator.comparingLong(AclDenial::count).reversed())
                 .toList();

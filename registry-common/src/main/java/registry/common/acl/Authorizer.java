@@ -7,17 +7,14 @@ import registry.api.ApiException;
  *
  * @param accessor the token's accessor ID, used in errors and logs
  * @param rules the token's effective policy. Tokens with equal policies can share cached responses.
- * @param isUnrestricted whether ACLs do not apply to the caller, as for {@link #ALLOW_ALL}. This is
- *     false for a token, even if its rules allow everything.
+ * @param isUnrestricted whether ACLs do not apply to the caller, as for {@link #ALLOW_ALL}. This is false for a token,
+ *     even if its rules allow everything.
  */
 public record Authorizer(String accessor, CompiledPolicy rules, boolean isUnrestricted) {
     /** The accessor ID of the anonymous token, which is used for requests without a token. */
     public static final String ANONYMOUS = "00000000-0000-0000-0000-000000000002";
 
-    /**
-     * The accessor ID that is reported for any unrecognized token while the default policy is
-     * {@code warn}.
-     */
+    /** The accessor ID that is reported for any unrecognized token while the default policy is {@code warn}. */
     public static final String UNKNOWN_ACCESSOR = "unknown token";
 
     /** An authorizer that allows everything. It is used, for example, when ACLs are disabled. */
@@ -35,8 +32,7 @@ public record Authorizer(String accessor, CompiledPolicy rules, boolean isUnrest
     /**
      * Denies the request unless the token has the given permission.
      *
-     * @throws ApiException {@code FORBIDDEN} if the permission is missing. The error message names
-     *     the permission.
+     * @throws ApiException {@code FORBIDDEN} if the permission is missing. The error message names the permission.
      */
     public void require(Permission permission) {
         require(permission, permission.name());
@@ -45,16 +41,14 @@ public record Authorizer(String accessor, CompiledPolicy rules, boolean isUnrest
     /**
      * Requires a permission on an object that the request refers to indirectly, for example by ID.
      *
-     * @param requestedName the name or ID in the request. If the caller may not read the object,
-     *     the error message shows this value instead of the object's name.
+     * @param requestedName the name or ID in the request. If the caller may not read the object, the error message
+     *     shows this value instead of the object's name.
      * @throws ApiException {@code FORBIDDEN} if the permission is missing
      */
     public void require(Permission permission, String requestedName) {
         if (!allows(permission)) {
-            boolean mayReadName =
-                    rules.grants(Permission.read(permission.resource(), permission.name()));
-            throw permissionDenied(
-                    permission, mayReadName ? permission.name() : requestedName, false);
+            boolean mayReadName = rules.grants(Permission.read(permission.resource(), permission.name()));
+            throw permissionDenied(permission, mayReadName ? permission.name() : requestedName, false);
         }
     }
 
@@ -94,12 +88,10 @@ public record Authorizer(String accessor, CompiledPolicy rules, boolean isUnrest
     private ApiException permissionDenied(Permission missing, String name, boolean prefix) {
         AclDenials.record(accessor, missing, prefix, true);
         var permission = new Permission(missing.resource(), missing.access(), name);
-        String text =
-                accessor.equals(ANONYMOUS)
-                        ? "anonymous token lacks permission %s. The anonymous token is used implicitly when a request does not specify a token."
-                                .formatted(permission)
-                        : "token with AccessorID '%s' lacks permission %s"
-                                .formatted(accessor, permission);
+        String text = accessor.equals(ANONYMOUS)
+                ? "anonymous token lacks permission %s. The anonymous token is used implicitly when a request does not specify a token."
+                        .formatted(permission)
+                : "token with AccessorID '%s' lacks permission %s".formatted(accessor, permission);
         return new ApiException(ApiException.Kind.FORBIDDEN, "Permission denied: " + text);
     }
 }

@@ -14,11 +14,11 @@ import registry.api.json.Strings;
 import registry.common.util.Sha256;
 
 /**
- * The combined rules of a set of ACL policies. Instances are immutable. Equal instances make the
- * same decisions, so their tokens can share cached responses.
+ * The combined rules of a set of ACL policies. Instances are immutable. Equal instances make the same decisions, so
+ * their tokens can share cached responses.
  *
- * <p>An exact match takes precedence, followed by the longest matching prefix, and then the default
- * policy. Among rules for the same name or prefix, {@link Rule#overrides} decides.
+ * <p>An exact match takes precedence, followed by the longest matching prefix, and then the default policy. Among rules
+ * for the same name or prefix, {@link Rule#overrides} decides.
  */
 public final class CompiledPolicy {
     public static final List<Rule> EVERYTHING = Rule.everywhere(AccessLevel.WRITE);
@@ -29,8 +29,8 @@ public final class CompiledPolicy {
     private final List<ResourceRules> resources;
 
     /**
-     * The accessor ID of the token whose missing permissions are recorded in {@linkplain
-     * #isWarnMode warn mode}. The ID is empty if permissions are enforced.
+     * The accessor ID of the token whose missing permissions are recorded in {@linkplain #isWarnMode warn mode}. The ID
+     * is empty if permissions are enforced.
      */
     private final String warnModeAccessor;
 
@@ -48,12 +48,13 @@ public final class CompiledPolicy {
         fingerprint = enforced.fingerprint() + warnModeAccessor;
     }
 
-    private CompiledPolicy(
-            Collection<Rule> rules, boolean allowByDefault, @Nullable PolicySource source) {
+    private CompiledPolicy(Collection<Rule> rules, boolean allowByDefault, @Nullable PolicySource source) {
         this.source = source;
         warnModeAccessor = "";
         AccessLevel defaultAccess = allowByDefault ? AccessLevel.WRITE : AccessLevel.DENY;
-        resources = Arrays.stream(Resource.values()).map(resource -> new ResourceRules()).toList();
+        resources = Arrays.stream(Resource.values())
+                .map(resource -> new ResourceRules())
+                .toList();
         rules.forEach(rule -> rulesFor(rule.resource()).add(rule));
         for (Resource resource : Resource.values()) {
             // Managing ACLs always requires an explicit rule, even if the default policy is allow.
@@ -65,8 +66,8 @@ public final class CompiledPolicy {
     /**
      * Compiles a set of rules.
      *
-     * @param allowByDefault whether to allow access that no rule covers. The {@code acl} resource
-     *     always requires an explicit rule.
+     * @param allowByDefault whether to allow access that no rule covers. The {@code acl} resource always requires an
+     *     explicit rule.
      */
     public static CompiledPolicy of(Collection<Rule> rules, boolean allowByDefault) {
         return new CompiledPolicy(rules, allowByDefault, null);
@@ -74,17 +75,17 @@ public final class CompiledPolicy {
 
     static CompiledPolicy of(ResolvedToken token) {
         boolean allowByDefault = token.defaultPolicy() == DefaultPolicy.ALLOW;
-        CompiledPolicy enforced = PolicySource.of(token.policies(), allowByDefault).compiled();
+        CompiledPolicy enforced =
+                PolicySource.of(token.policies(), allowByDefault).compiled();
         return token.defaultPolicy() == DefaultPolicy.WARN && !enforced.equals(ALL)
                 ? new CompiledPolicy(enforced, token.accessorId())
                 : enforced;
     }
 
     static CompiledPolicy compile(PolicySource source) {
-        List<Rule> rules =
-                source.texts().stream()
-                        .flatMap(text -> PolicyParser.parseStored(text).stream())
-                        .toList();
+        List<Rule> rules = source.texts().stream()
+                .flatMap(text -> PolicyParser.parseStored(text).stream())
+                .toList();
         return new CompiledPolicy(rules, source.allowByDefault(), source);
     }
 
@@ -96,56 +97,51 @@ public final class CompiledPolicy {
         return grants(permission) || allowWithWarning(permission, false);
     }
 
-    /**
-     * Returns whether the rules grant a permission, ignoring warn mode. Does not record a denial.
-     */
+    /** Returns whether the rules grant a permission, ignoring warn mode. Does not record a denial. */
     public boolean grants(Permission permission) {
         return decidingRule(permission).access().includes(permission.access());
     }
 
     /**
-     * Returns the rule that grants or denies a permission. The default policy is represented as a
-     * rule with an empty prefix.
+     * Returns the rule that grants or denies a permission. The default policy is represented as a rule with an empty
+     * prefix.
      */
     public Rule decidingRule(Permission permission) {
         return rulesFor(permission.resource()).of(permission.name());
     }
 
     /**
-     * Returns whether a permission is allowed for all names that start with {@code
-     * permission.name()}. In warn mode, a missing permission is recorded and then allowed, except
-     * for ACL management.
+     * Returns whether a permission is allowed for all names that start with {@code permission.name()}. In warn mode, a
+     * missing permission is recorded and then allowed, except for ACL management.
      */
     public boolean allowsPrefix(Permission permission) {
         return !rulesFor(permission.resource())
                         .anyUnderPrefix(
-                                permission.name(),
-                                rule -> !rule.access().includes(permission.access()))
+                                permission.name(), rule -> !rule.access().includes(permission.access()))
                 || allowWithWarning(permission, true);
     }
 
     /**
-     * Returns whether this policy is in warn mode. In that mode, a missing permission is recorded
-     * but not enforced, unless it is a permission on the {@code acl} resource.
+     * Returns whether this policy is in warn mode. In that mode, a missing permission is recorded but not enforced,
+     * unless it is a permission on the {@code acl} resource.
      */
     public boolean isWarnMode() {
         return !warnModeAccessor.isEmpty();
     }
 
     /**
-     * Returns whether the rules grant a permission for at least one name that starts with {@code
-     * permission.name()}. Does not record a denial.
+     * Returns whether the rules grant a permission for at least one name that starts with {@code permission.name()}.
+     * Does not record a denial.
      */
     public boolean grantsAnyWithPrefix(Permission permission) {
         return rulesFor(permission.resource())
-                .anyUnderPrefix(
-                        permission.name(), rule -> rule.access().includes(permission.access()));
+                .anyUnderPrefix(permission.name(), rule -> rule.access().includes(permission.access()));
     }
 
     /**
-     * Returns whether warn mode allows a request that lacks a permission, and if so, records the
-     * missing permission. Warn mode never allows ACL management. If it did, any caller could create
-     * a token whose permissions would remain after ACLs are enforced.
+     * Returns whether warn mode allows a request that lacks a permission, and if so, records the missing permission.
+     * Warn mode never allows ACL management. If it did, any caller could create a token whose permissions would remain
+     * after ACLs are enforced.
      */
     private boolean allowWithWarning(Permission permission, boolean prefix) {
         if (warnModeAccessor.isEmpty() || permission.resource() == Resource.ACL) {
@@ -156,9 +152,9 @@ public final class CompiledPolicy {
     }
 
     /**
-     * Returns a short string that is equal exactly for equal instances: the SHA-256 digest of the
-     * rules, followed by the accessor ID in warn mode. Use it in cache keys, where this instance
-     * would keep the rules of deleted tokens in memory.
+     * Returns a short string that is equal exactly for equal instances: the SHA-256 digest of the rules, followed by
+     * the accessor ID in warn mode. Use it in cache keys, where this instance would keep the rules of deleted tokens in
+     * memory.
      */
     public String fingerprint() {
         String result = fingerprint;
@@ -176,12 +172,12 @@ public final class CompiledPolicy {
 
     /** Encodes a rule unambiguously. A charset would replace unpaired surrogates in its name. */
     private static byte[] encode(Rule rule) {
-        ByteBuffer bytes =
-                ByteBuffer.allocate(3 + Integer.BYTES + Character.BYTES * rule.name().length())
-                        .put((byte) rule.resource().ordinal())
-                        .put((byte) rule.access().ordinal())
-                        .put((byte) (rule.prefix() ? 1 : 0))
-                        .putInt(rule.name().length());
+        ByteBuffer bytes = ByteBuffer.allocate(
+                        3 + Integer.BYTES + Character.BYTES * rule.name().length())
+                .put((byte) rule.resource().ordinal())
+                .put((byte) rule.access().ordinal())
+                .put((byte) (rule.prefix() ? 1 : 0))
+                .putInt(rule.name().length());
         bytes.asCharBuffer().put(rule.name());
         return bytes.array();
     }
@@ -189,8 +185,7 @@ public final class CompiledPolicy {
     @Override
     public boolean equals(@Nullable Object other) {
         return this == other
-                || (other instanceof CompiledPolicy rules
-                        && fingerprint().equals(rules.fingerprint()));
+                || (other instanceof CompiledPolicy rules && fingerprint().equals(rules.fingerprint()));
     }
 
     @Override
@@ -198,8 +193,7 @@ public final class CompiledPolicy {
         return fingerprint().hashCode();
     }
 
-    private record ResourceRules(
-            NavigableMap<String, Rule> exact, NavigableMap<String, Rule> prefixes) {
+    private record ResourceRules(NavigableMap<String, Rule> exact, NavigableMap<String, Rule> prefixes) {
         ResourceRules() {
             this(new TreeMap<>(), new TreeMap<>());
         }
@@ -218,8 +212,8 @@ public final class CompiledPolicy {
         }
 
         /**
-         * Returns the prefix rule with the longest prefix that matches the name. There is always a
-         * match, because every resource has a rule for the empty prefix.
+         * Returns the prefix rule with the longest prefix that matches the name. There is always a match, because every
+         * resource has a rule for the empty prefix.
          */
         private Rule longestPrefixRule(String name) {
             Rule candidate = prefixes.floorEntry(name).getValue();
@@ -227,9 +221,8 @@ public final class CompiledPolicy {
                 // The candidate does not match. Any prefix that matches the name is also a prefix
                 // of the candidate, so continue the search from the common prefix of the name and
                 // the candidate.
-                candidate =
-                        prefixes.floorEntry(Strings.commonPrefix(name, candidate.name()))
-                                .getValue();
+                candidate = prefixes.floorEntry(Strings.commonPrefix(name, candidate.name()))
+                        .getValue();
             }
             return candidate;
         }
@@ -241,8 +234,7 @@ public final class CompiledPolicy {
                     || anyStartingWith(exact, prefix, test);
         }
 
-        private static boolean anyStartingWith(
-                NavigableMap<String, Rule> rules, String prefix, Predicate<Rule> test) {
+        private static boolean anyStartingWith(NavigableMap<String, Rule> rules, String prefix, Predicate<Rule> test) {
             // A stream would first count all entries of the tail map.
             for (Rule rule : rules.tailMap(prefix).values()) {
                 if (!rule.name().startsWith(prefix)) {

@@ -9,14 +9,15 @@ public enum DefaultPolicy {
     ALLOW,
     DENY,
     /**
-     * Allows every request, even one that a rule denies. The exception is ACL management, which
-     * still requires an explicit rule. Requests that {@link #DENY} would deny are recorded in
-     * {@link AclDenials}.
+     * Allows every request, even one that a rule denies. The exception is ACL management, which still requires an
+     * explicit rule. Requests that {@link #DENY} would deny are recorded in {@link AclDenials}.
      */
     WARN;
 
     public static Optional<DefaultPolicy> of(String name) {
-        return Arrays.stream(values()).filter(policy -> policy.toString().equals(name)).findFirst();
+        return Arrays.stream(values())
+                .filter(policy -> policy.toString().equals(name))
+                .findFirst();
     }
 
     @Override

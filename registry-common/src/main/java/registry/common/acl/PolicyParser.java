@@ -22,19 +22,18 @@ import registry.common.hcl.HclValue.Sequence;
 /**
  * Parses the rules of an ACL policy, in HCL or JSON.
  *
- * <p>The rules never grant more than in Consul, which decodes them with {@code hcl.Decode} of
- * github.com/hashicorp/hcl 1.0 and combines them in {@code acl/policy_merger.go}:
+ * <p>The rules never grant more than in Consul, which decodes them with {@code hcl.Decode} of github.com/hashicorp/hcl
+ * 1.0 and combines them in {@code acl/policy_merger.go}:
  *
  * <ol>
  *   <li>Keywords ignore case, but labels do not.
  *   <li>All blocks apply, even if their keyword or label is repeated.
  *   <li>Of a repeated attribute, only the last value is validated and applied.
- *   <li>{@code acl}, {@code keyring} and {@code operator} have no effect if their value is empty or
- *       is a {@linkplain Rule#capitalized capitalized} grant.
+ *   <li>{@code acl}, {@code keyring} and {@code operator} have no effect if their value is empty or is a
+ *       {@linkplain Rule#capitalized capitalized} grant.
  * </ol>
  *
- * <p>Consul also accepts some malformed policies, and applies only a part of them. These are errors
- * here.
+ * <p>Consul also accepts some malformed policies, and applies only a part of them. These are errors here.
  */
 public final class PolicyParser {
     private static final String PREFIX = "_prefix";
@@ -43,17 +42,16 @@ public final class PolicyParser {
     private static final Set<String> UNSUPPORTED_ATTRIBUTES = Set.of("mesh", "peering");
 
     /** The blocks that Consul's community edition skips, whatever they contain. */
-    private static final Set<String> UNSUPPORTED_BLOCKS =
-            Set.of(
-                    "namespace",
-                    "namespace_prefix",
-                    "partition",
-                    "partition_prefix",
-                    "identity",
-                    "identity_prefix",
-                    "check",
-                    "check_prefix",
-                    "sentinel");
+    private static final Set<String> UNSUPPORTED_BLOCKS = Set.of(
+            "namespace",
+            "namespace_prefix",
+            "partition",
+            "partition_prefix",
+            "identity",
+            "identity_prefix",
+            "check",
+            "check_prefix",
+            "sentinel");
 
     /** Whether to report mistakes in the parts of a policy that have no effect. */
     private final boolean isStrict;
@@ -72,11 +70,11 @@ public final class PolicyParser {
     }
 
     /**
-     * Parses the rules of a stored policy. Unknown names are ignored as in Consul, because the
-     * policy may have been imported.
+     * Parses the rules of a stored policy. Unknown names are ignored as in Consul, because the policy may have been
+     * imported.
      *
-     * @throws ApiException of kind {@code FORBIDDEN} if the rules are unreadable. They may include
-     *     a deny rule, so a token with this policy must not be accepted.
+     * @throws ApiException of kind {@code FORBIDDEN} if the rules are unreadable. They may include a deny rule, so a
+     *     token with this policy must not be accepted.
      */
     public static List<Rule> parseStored(String text) {
         try {
@@ -87,31 +85,29 @@ public final class PolicyParser {
     }
 
     /**
-     * Returns a message that names the policy and its error if {@link #parseStored} cannot read the
-     * policy, and otherwise empty.
+     * Returns a message that names the policy and its error if {@link #parseStored} cannot read the policy, and
+     * otherwise empty.
      */
     public static Optional<String> findError(AclPolicy policy) {
         try {
             parseStored(policy.rules());
             return Optional.empty();
         } catch (ApiException e) {
-            return Optional.of(
-                    "policy \"%s\" is unreadable: %s".formatted(policy.name(), e.text()));
+            return Optional.of("policy \"%s\" is unreadable: %s".formatted(policy.name(), e.text()));
         }
     }
 
     /**
-     * Parses the rules of a legacy token, from before Consul 1.4. Every rule matches a prefix.
-     * {@code acl} and the {@code _prefix} keywords did not exist, so Consul ignores them.
+     * Parses the rules of a legacy token, from before Consul 1.4. Every rule matches a prefix. {@code acl} and the
+     * {@code _prefix} keywords did not exist, so Consul ignores them.
      *
      * @throws ApiException if the rules are unreadable
      */
     public static List<Rule> parseLegacy(String text) {
-        List<Item> known =
-                items(text).stream()
-                        .filter(item -> !keyword(item).equals(Resource.ACL.toString()))
-                        .filter(item -> !keyword(item).endsWith(PREFIX))
-                        .toList();
+        List<Item> known = items(text).stream()
+                .filter(item -> !keyword(item).equals(Resource.ACL.toString()))
+                .filter(item -> !keyword(item).endsWith(PREFIX))
+                .toList();
         return new PolicyParser(text, false)
                 .policy(known).stream().map(Rule::withPrefixMatch).toList();
     }
@@ -129,13 +125,11 @@ public final class PolicyParser {
         for (Item item : items) {
             String keyword = keyword(item);
             boolean prefix = keyword.endsWith(PREFIX);
-            String kind =
-                    prefix ? keyword.substring(0, keyword.length() - PREFIX.length()) : keyword;
+            String kind = prefix ? keyword.substring(0, keyword.length() - PREFIX.length()) : keyword;
             Resource resource = Resource.of(kind).orElse(null);
             if (resource != null && resource.isNamed()) {
                 addNamedRules(resource, prefix, item);
-            } else if ((resource != null && !prefix)
-                    || (isStrict && UNSUPPORTED_ATTRIBUTES.contains(keyword))) {
+            } else if ((resource != null && !prefix) || (isStrict && UNSUPPORTED_ATTRIBUTES.contains(keyword))) {
                 attributes.put(keyword, text(item));
             } else if (isStrict && !UNSUPPORTED_BLOCKS.contains(keyword)) {
                 throw unknownName(item);
@@ -151,13 +145,13 @@ public final class PolicyParser {
         }
         AccessLevel access = access(keyword, null, level);
         if (!isCapitalizedGrant(access, level)) {
-            Resource.of(keyword)
-                    .ifPresent(resource -> rules.add(new Rule(resource, true, "", access)));
+            Resource.of(keyword).ifPresent(resource -> rules.add(new Rule(resource, true, "", access)));
         }
     }
 
     private void addNamedRules(Resource resource, boolean prefix, Item item) {
-        boolean isEmpty = item.value() instanceof Sequence list && list.elements().isEmpty();
+        boolean isEmpty =
+                item.value() instanceof Sequence list && list.elements().isEmpty();
         if (isEmpty) {
             return;
         }
@@ -193,8 +187,7 @@ public final class PolicyParser {
 
     /** Returns a block, or the blocks of a list. Consul accepts such a list only in JSON. */
     private List<Block> blocks(String keyword, HclValue value) {
-        List<HclValue> blocks =
-                isJson && value instanceof Sequence list ? list.elements() : List.of(value);
+        List<HclValue> blocks = isJson && value instanceof Sequence list ? list.elements() : List.of(value);
         if (blocks.isEmpty() || !blocks.stream().allMatch(Block.class::isInstance)) {
             throw parseError("expected %s \"NAME\" { policy = \"…\" }".formatted(keyword));
         }
@@ -202,8 +195,8 @@ public final class PolicyParser {
     }
 
     /**
-     * Returns the item's name in lowercase. Consul compares names with Go's {@code EqualFold}, for
-     * which the long s is an s.
+     * Returns the item's name in lowercase. Consul compares names with Go's {@code EqualFold}, for which the long s is
+     * an s.
      */
     private static String keyword(Item item) {
         return item.name().replace('ſ', 's').toLowerCase(Locale.ROOT);
@@ -222,13 +215,12 @@ public final class PolicyParser {
         boolean allowsList = keyword.equals(Resource.KEY.toString());
         return AccessLevel.of(level.toLowerCase(Locale.ROOT))
                 .filter(access -> allowsList || access != AccessLevel.LIST)
-                .orElseThrow(() ->
-                        ApiException.rejected(
-                                "Invalid %s policy: %s%s; expected read, write%s or deny",
-                                keyword,
-                                TextNode.valueOf(level),
-                                name == null ? "" : " for " + TextNode.valueOf(name),
-                                allowsList ? ", list" : ""));
+                .orElseThrow(() -> ApiException.rejected(
+                        "Invalid %s policy: %s%s; expected read, write%s or deny",
+                        keyword,
+                        TextNode.valueOf(level),
+                        name == null ? "" : " for " + TextNode.valueOf(name),
+                        allowsList ? ", list" : ""));
     }
 
     private static boolean isCapitalizedGrant(AccessLevel access, String level) {

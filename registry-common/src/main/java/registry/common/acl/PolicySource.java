@@ -8,14 +8,13 @@ import java.util.WeakHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The policy texts from which a {@link CompiledPolicy} is compiled. Instances are interned, so that
- * tokens with the same policies share one result. The result refers back to its source, so both
- * stay interned for exactly as long as the result is in use. This class is thread-safe.
+ * The policy texts from which a {@link CompiledPolicy} is compiled. Instances are interned, so that tokens with the
+ * same policies share one result. The result refers back to its source, so both stay interned for exactly as long as
+ * the result is in use. This class is thread-safe.
  */
 final class PolicySource {
     @GuardedBy("itself")
-    private static final Map<PolicySource, WeakReference<PolicySource>> INTERNED =
-            new WeakHashMap<>();
+    private static final Map<PolicySource, WeakReference<PolicySource>> INTERNED = new WeakHashMap<>();
 
     private final List<String> texts;
     private final boolean allowByDefault;

@@ -8,8 +8,7 @@ import java.util.List;
  * The effective policies of a token, as agents receive them from the servers.
  *
  * @param policies the rule text of each policy
- * @param expirationTime the expiration time in RFC 3339 format, or an empty string if the token
- *     does not expire
+ * @param expirationTime the expiration time in RFC 3339 format, or an empty string if the token does not expire
  */
 public record ResolvedToken(
         String accessorId,
@@ -22,8 +21,8 @@ public record ResolvedToken(
     }
 
     /**
-     * Returns the compiled policies. Compiling is expensive, but is skipped while the result for
-     * any token with the same policies is still referenced.
+     * Returns the compiled policies. Compiling is expensive, but is skipped while the result for any token with the
+     * same policies is still referenced.
      */
     public CompiledPolicy rules() {
         return CompiledPolicy.of(this);

@@ -24,8 +24,8 @@ public enum Resource {
     }
 
     /**
-     * Returns whether rules for this resource type specify a name or a prefix, as {@code key} rules
-     * do. A rule for any other type, such as {@code operator}, applies to the resource as a whole.
+     * Returns whether rules for this resource type specify a name or a prefix, as {@code key} rules do. A rule for any
+     * other type, such as {@code operator}, applies to the resource as a whole.
      */
     public boolean isNamed() {
         return named;

@@ -9,13 +9,12 @@ import registry.api.ApiException;
  * One rule of an ACL policy.
  *
  * @param prefix whether the rule applies to all names that start with {@code name}
- * @param name the name or prefix that the rule applies to. For a resource type that has no names,
- *     such as {@code operator}, {@code name} is empty and {@code prefix} is true.
- * @param capitalized whether the rule is a grant whose access level is not in lowercase, as in
- *     {@code policy = "Write"}. Such a rule has a lower {@linkplain #overrides precedence}.
+ * @param name the name or prefix that the rule applies to. For a resource type that has no names, such as
+ *     {@code operator}, {@code name} is empty and {@code prefix} is true.
+ * @param capitalized whether the rule is a grant whose access level is not in lowercase, as in {@code policy =
+ *     "Write"}. Such a rule has a lower {@linkplain #overrides precedence}.
  */
-public record Rule(
-        Resource resource, boolean prefix, String name, AccessLevel access, boolean capitalized) {
+public record Rule(Resource resource, boolean prefix, String name, AccessLevel access, boolean capitalized) {
     /** Creates a rule whose access level is in lowercase. */
     public Rule(Resource resource, boolean prefix, String name, AccessLevel access) {
         this(resource, prefix, name, access, false);
@@ -43,12 +42,11 @@ public record Rule(
     }
 
     /**
-     * Returns whether this rule takes precedence over another rule for the same name or prefix. The
-     * order is {@code deny}, the lowercase grants from highest to lowest, and the capitalized
-     * grants from lowest to highest.
+     * Returns whether this rule takes precedence over another rule for the same name or prefix. The order is
+     * {@code deny}, the lowercase grants from highest to lowest, and the capitalized grants from lowest to highest.
      *
-     * <p>Consul ranks only lowercase levels. Of several capitalized levels, it applies the one that
-     * it reads first, so only the lowest is certain not to grant more.
+     * <p>Consul ranks only lowercase levels. Of several capitalized levels, it applies the one that it reads first, so
+     * only the lowest is certain not to grant more.
      */
     boolean overrides(Rule other) {
         if (access == AccessLevel.DENY || other.access == AccessLevel.DENY) {
@@ -64,8 +62,7 @@ public record Rule(
     public String toString() {
         String level = capitalized ? access.name() : access.toString();
         return resource.isNamed()
-                ? "%s%s %s { policy = \"%s\" }"
-                        .formatted(resource, prefix ? "_prefix" : "", quotedName(), level)
+                ? "%s%s %s { policy = \"%s\" }".formatted(resource, prefix ? "_prefix" : "", quotedName(), level)
                 : "%s = \"%s\"".formatted(resource, level);
     }
 

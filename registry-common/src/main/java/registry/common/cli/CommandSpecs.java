@@ -12,8 +12,8 @@ import java.util.stream.Collectors;
 import registry.common.os.TextFiles;
 
 /**
- * The commands of a program and their help texts. They are read from the resource {@code
- * commands.txt} next to the program's main class. That file has one paragraph per command:
+ * The commands of a program and their help texts. They are read from the resource {@code commands.txt} next to the
+ * program's main class. That file has one paragraph per command:
  *
  * <pre>
  * [NAME] ARGUMENTS
@@ -23,10 +23,9 @@ import registry.common.os.TextFiles;
  * $ NAME -flag=example
  * </pre>
  *
- * <p>{@code +SET} includes the flags of the paragraph {@code [+SET]}. A line that starts with
- * {@code $} is an example, written without the program name. If the arguments of a command start
- * with {@code <subcommand>}, the command is a group. Its subcommands have the group's name as a
- * prefix: for example, {@code kv get} belongs to {@code kv}.
+ * <p>{@code +SET} includes the flags of the paragraph {@code [+SET]}. A line that starts with {@code $} is an example,
+ * written without the program name. If the arguments of a command start with {@code <subcommand>}, the command is a
+ * group. Its subcommands have the group's name as a prefix: for example, {@code kv get} belongs to {@code kv}.
  */
 public final class CommandSpecs {
     private static final String EXAMPLE_PREFIX = "$ ";
@@ -48,9 +47,8 @@ public final class CommandSpecs {
     /**
      * Reads the commands of a program from its {@code commands.txt}.
      *
-     * @param commonFlagSet the name of the flag set that contains the common flags, such as {@code
-     *     +agent}. Help texts list these flags in a separate section. The description of the flag
-     *     set is the title of that section.
+     * @param commonFlagSet the name of the flag set that contains the common flags, such as {@code +agent}. Help texts
+     *     list these flags in a separate section. The description of the flag set is the title of that section.
      */
     public CommandSpecs(Class<?> program, String commonFlagSet) {
         this.commonFlagSet = commonFlagSet;
@@ -64,15 +62,13 @@ public final class CommandSpecs {
                 flagSets.put(name, () -> body);
                 flagSetTitles.put(name, lines[1]);
             } else {
-                commands.put(
-                        name, new Command(lines[0].substring(end + 1).strip(), lines[1], body));
+                commands.put(name, new Command(lines[0].substring(end + 1).strip(), lines[1], body));
             }
         }
     }
 
     /**
-     * Defines a flag set ({@code +SET}) that is generated at run time instead of being read from
-     * {@code commands.txt}.
+     * Defines a flag set ({@code +SET}) that is generated at run time instead of being read from {@code commands.txt}.
      */
     public CommandSpecs with(String flagSet, Supplier<String> flags) {
         flagSets.put(flagSet, flags);
@@ -101,14 +97,10 @@ public final class CommandSpecs {
                 .toList();
     }
 
-    /**
-     * Returns the leading arguments that form the name of a command or group, or an empty list if
-     * there are none.
-     */
+    /** Returns the leading arguments that form the name of a command or group, or an empty list if there are none. */
     public List<String> commandPath(List<String> args) {
         int length = 0;
-        while (length < args.size()
-                && commands.containsKey(String.join(" ", args.subList(0, length + 1)))) {
+        while (length < args.size() && commands.containsKey(String.join(" ", args.subList(0, length + 1)))) {
             length++;
         }
         return args.subList(0, length);
@@ -126,10 +118,9 @@ public final class CommandSpecs {
     private String expandFlags(String body) {
         return body.lines()
                 .filter(line -> !line.startsWith(EXAMPLE_PREFIX))
-                .map(line ->
-                        line.startsWith("+")
-                                ? expandFlags(Objects.requireNonNull(flagSets.get(line)).get())
-                                : line)
+                .map(line -> line.startsWith("+")
+                        ? expandFlags(Objects.requireNonNull(flagSets.get(line)).get())
+                        : line)
                 .collect(Collectors.joining("\n"));
     }
 
@@ -153,13 +144,14 @@ public final class CommandSpecs {
     }
 
     /**
-     * Returns the examples of a command, without the program name. For a group, returns one example
-     * from each of its first five subcommands.
+     * Returns the examples of a command, without the program name. For a group, returns one example from each of its
+     * first five subcommands.
      */
     public List<String> examples(String name) {
         if (isGroup(name)) {
             return subcommands(name).stream()
-                    .flatMap(subcommand -> examples(name + " " + subcommand).stream().limit(1))
+                    .flatMap(subcommand ->
+                            examples(name + " " + subcommand).stream().limit(1))
                     .limit(MAX_GROUP_EXAMPLES)
                     .toList();
         }
@@ -188,8 +180,9 @@ public final class CommandSpecs {
     public String usage(String program, String name) {
         var text = new StringBuilder(usageLine(program, name) + "\n\n");
         text.append(wrap(description(name), "  "));
-        List<String> subcommands =
-                subcommands(name).stream().map(subcommand -> name + " " + subcommand).toList();
+        List<String> subcommands = subcommands(name).stream()
+                .map(subcommand -> name + " " + subcommand)
+                .toList();
         if (!subcommands.isEmpty()) {
             text.append("\n\nSubcommands:\n").append(summaries(subcommands));
         }
@@ -208,8 +201,7 @@ public final class CommandSpecs {
             return "";
         }
         var text = new StringBuilder("\n\n" + title + ":");
-        flags.forEach((flag, description) ->
-                text.append("\n  %s\n%s".formatted(flag, wrap(description, "      "))));
+        flags.forEach((flag, description) -> text.append("\n  %s\n%s".formatted(flag, wrap(description, "      "))));
         return text.toString();
     }
 
@@ -221,22 +213,18 @@ public final class CommandSpecs {
     }
 
     /**
-     * Returns the usage text to print after an argument error: the synopsis, an example and a hint
-     * to use {@code -h}.
+     * Returns the usage text to print after an argument error: the synopsis, an example and a hint to use {@code -h}.
      */
     public String shortUsage(String program, String name) {
         return "%s\nExample: %s %s\n%s"
                 .formatted(
-                        usageLine(program, name),
-                        program,
-                        examples(name).getFirst(),
-                        helpHint(program + " " + name));
+                        usageLine(program, name), program, examples(name).getFirst(), helpHint(program + " " + name));
     }
 
     /**
-     * Returns the message to print for invalid flags. It contains the error, a usage synopsis, the
-     * flag that the user probably meant (if any), and a hint to use {@code -h}. As in Go's flag
-     * package, a "Usage:" line directly follows the error.
+     * Returns the message to print for invalid flags. It contains the error, a usage synopsis, the flag that the user
+     * probably meant (if any), and a hint to use {@code -h}. As in Go's flag package, a "Usage:" line directly follows
+     * the error.
      */
     public String flagError(String program, String name, Flags.UsageException error) {
         return "%s\nUsage:\n  %s %s\n%s%s"
@@ -255,10 +243,9 @@ public final class CommandSpecs {
      */
     public String unknownCommand(String program, String group, String word) {
         String parent = (program + " " + group).stripTrailing();
-        String hint =
-                SpellingSuggestions.of(word, subcommands(group))
-                        .map(similar -> "Did you mean \"%s %s\"?\n".formatted(parent, similar))
-                        .orElse("");
+        String hint = SpellingSuggestions.of(word, subcommands(group))
+                .map(similar -> "Did you mean \"%s %s\"?\n".formatted(parent, similar))
+                .orElse("");
         return "Unknown command \"%s %s\".\n%s%s".formatted(parent, word, hint, helpHint(parent));
     }
 
@@ -279,10 +266,7 @@ public final class CommandSpecs {
     /** Returns one line per command, with the last word of its name and its summary. */
     public String summaries(Collection<String> names) {
         return names.stream()
-                .map(name ->
-                        "    %-16s  %s"
-                                .formatted(
-                                        name.substring(name.lastIndexOf(' ') + 1), summary(name)))
+                .map(name -> "    %-16s  %s".formatted(name.substring(name.lastIndexOf(' ') + 1), summary(name)))
                 .collect(Collectors.joining("\n"));
     }
 }

@@ -14,10 +14,9 @@ import registry.api.compat.GoBool;
 import registry.api.duration.GoDuration;
 
 /**
- * Command-line flags, parsed with the <a
- * href="https://pkg.go.dev/flag#hdr-Command_line_flag_syntax">rules of Go's flag package</a>. A
- * flag is written as {@code -name value} or {@code -name=value}, with one or two dashes. A boolean
- * flag takes a value only after {@code =}. The word {@code --} ends the flags.
+ * Command-line flags, parsed with the <a href="https://pkg.go.dev/flag#hdr-Command_line_flag_syntax">rules of Go's flag
+ * package</a>. A flag is written as {@code -name value} or {@code -name=value}, with one or two dashes. A boolean flag
+ * takes a value only after {@code =}. The word {@code --} ends the flags.
  */
 public final class Flags {
     private final Map<String, Flag> known = new LinkedHashMap<>();
@@ -28,9 +27,8 @@ public final class Flags {
     /**
      * The definition of a flag.
      *
-     * @param form the placeholder for the flag's value: {@code <number>}, {@code <value>} or {@code
-     *     <pretty|json>}. A repeatable flag has {@code <value>...}, and a boolean flag has an empty
-     *     string.
+     * @param form the placeholder for the flag's value: {@code <number>}, {@code <value>} or {@code <pretty|json>}. A
+     *     repeatable flag has {@code <value>...}, and a boolean flag has an empty string.
      */
     private record Flag(String form, String description) {
         private boolean isBoolean() {
@@ -74,21 +72,19 @@ public final class Flags {
     /**
      * Creates a parser for the given flags.
      *
-     * @param options the flag definitions, one per line. A boolean flag is written as {@code -name
-     *     Description.} Any other flag is written as {@code -name=<value> Description.} See {@link
-     *     Flag} for the supported value placeholders.
+     * @param options the flag definitions, one per line. A boolean flag is written as {@code -name Description.} Any
+     *     other flag is written as {@code -name=<value> Description.} See {@link Flag} for the supported value
+     *     placeholders.
      */
     Flags(String options) {
-        options.lines()
-                .forEach(line -> {
-                    if (!line.startsWith("-")) {
-                        throw new IllegalArgumentException(
-                                "expected a flag definition that starts with \"-\": " + line);
-                    }
-                    String[] parts = line.split(" ", 2);
-                    String[] option = parts[0].substring(1).split("=", 2);
-                    known.put(option[0], new Flag(option.length == 1 ? "" : option[1], parts[1]));
-                });
+        options.lines().forEach(line -> {
+            if (!line.startsWith("-")) {
+                throw new IllegalArgumentException("expected a flag definition that starts with \"-\": " + line);
+            }
+            String[] parts = line.split(" ", 2);
+            String[] option = parts[0].substring(1).split("=", 2);
+            known.put(option[0], new Flag(option.length == 1 ? "" : option[1], parts[1]));
+        });
     }
 
     /**
@@ -102,12 +98,9 @@ public final class Flags {
         int position = 0;
         while (position < words.size()) {
             String word = words.get(position);
-            boolean isArgument =
-                    word.length() < 2
-                            || word.charAt(0) != '-'
-                            || (trailing == Trailing.KNOWN
-                                    && !positional.isEmpty()
-                                    && !isKnown(word));
+            boolean isArgument = word.length() < 2
+                    || word.charAt(0) != '-'
+                    || (trailing == Trailing.KNOWN && !positional.isEmpty() && !isKnown(word));
             if (isArgument) {
                 if (trailing == Trailing.NONE) {
                     break;
@@ -161,18 +154,17 @@ public final class Flags {
     private UsageException unknownFlag(String name) {
         Optional<String> similar = SpellingSuggestions.of(name, known.keySet());
         return new UsageException(
-                "flag provided but not defined: -" + name, similar.map("-"::concat).orElse(null));
+                "flag provided but not defined: -" + name,
+                similar.map("-"::concat).orElse(null));
     }
 
     private void accept(String name, Flag flag, String value) {
         Boolean on = flag.isBoolean() ? GoBool.parse(value) : Boolean.TRUE;
         if (on == null) {
-            throw new UsageException(
-                    "invalid boolean value \"%s\" for -%s: parse error".formatted(value, name));
+            throw new UsageException("invalid boolean value \"%s\" for -%s: parse error".formatted(value, name));
         }
         if (flag.form().equals("<number>") && !isNumber(value)) {
-            throw new UsageException(
-                    "invalid value \"%s\" for flag -%s: parse error".formatted(value, name));
+            throw new UsageException("invalid value \"%s\" for flag -%s: parse error".formatted(value, name));
         }
         if (flag.form().equals("<pretty|json>") && !value.matches("pretty|json")) {
             throw new UsageException("Invalid format, valid formats are: pretty, json");
@@ -203,10 +195,7 @@ public final class Flags {
         return get("format").equals("json");
     }
 
-    /**
-     * Returns the values of the flags that were set, by name. Boolean values are {@code true} or
-     * {@code false}.
-     */
+    /** Returns the values of the flags that were set, by name. Boolean values are {@code true} or {@code false}. */
     public Map<String, List<String>> given() {
         return Collections.unmodifiableMap(given);
     }
@@ -220,8 +209,8 @@ public final class Flags {
     }
 
     /**
-     * Parses the value of a flag as a Go duration, such as {@code 1m30s}. Uses {@code defaultValue}
-     * if the flag is not set.
+     * Parses the value of a flag as a Go duration, such as {@code 1m30s}. Uses {@code defaultValue} if the flag is not
+     * set.
      *
      * @throws UsageException if the value is invalid or negative
      */
@@ -234,8 +223,7 @@ public final class Flags {
             }
             return value;
         } catch (IllegalArgumentException e) {
-            throw new UsageException(
-                    "Invalid -%s \"%s\": %s".formatted(name, text, e.getMessage()));
+            throw new UsageException("Invalid -%s \"%s\": %s".formatted(name, text, e.getMessage()));
         }
     }
 
@@ -250,8 +238,7 @@ public final class Flags {
             return Integer.parseInt(text);
         }
         throw new UsageException(
-                "Invalid -%s \"%s\": must be an integer from %d to 999999999"
-                        .formatted(name, text, min));
+                "Invalid -%s \"%s\": must be an integer from %d to 999999999".formatted(name, text, min));
     }
 
     public List<String> all(String name) {
@@ -282,8 +269,7 @@ public final class Flags {
      */
     public String argument() {
         if (arguments.size() > 1) {
-            throw new UsageException(
-                    "Too many arguments (expected 1, got %d)".formatted(arguments.size()));
+            throw new UsageException("Too many arguments (expected 1, got %d)".formatted(arguments.size()));
         }
         return arguments.isEmpty() ? "" : arguments.getFirst();
     }
@@ -307,10 +293,9 @@ public final class Flags {
     /** Returns the flag descriptions, keyed by flag synopsis, such as {@code -name=<value>}. */
     Map<String, String> descriptions() {
         Map<String, String> descriptions = new LinkedHashMap<>();
-        known.forEach((name, flag) ->
-                descriptions.put(
-                        "-" + name + (flag.isBoolean() ? "" : "=" + flag.form().replace("...", "")),
-                        flag.description() + (flag.isRepeatable() ? " May be repeated." : "")));
+        known.forEach((name, flag) -> descriptions.put(
+                "-" + name + (flag.isBoolean() ? "" : "=" + flag.form().replace("...", "")),
+                flag.description() + (flag.isRepeatable() ? " May be repeated." : "")));
         return descriptions;
     }
 }

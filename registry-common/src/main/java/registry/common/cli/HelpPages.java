@@ -6,8 +6,8 @@ import registry.common.os.TextFiles;
 /**
  * Generates the manual page of a program.
  *
- * @param program a class in the same package as the template {@code manual.1}. In the template,
- *     {@code @OPTIONS@} is replaced with the common flags and {@code @COMMANDS@} with the commands.
+ * @param program a class in the same package as the template {@code manual.1}. In the template, {@code @OPTIONS@} is
+ *     replaced with the common flags and {@code @COMMANDS@} with the commands.
  * @param name the name of the program in examples
  */
 public record HelpPages(Class<?> program, String name, CommandSpecs commands) {
@@ -34,22 +34,21 @@ public record HelpPages(Class<?> program, String name, CommandSpecs commands) {
 
     private static String flagList(Map<String, String> flags) {
         var text = new StringBuilder();
-        flags.forEach((flag, description) ->
-                text.append(".TP\n.B %s\n%s\n".formatted(escape(flag), escape(description))));
+        flags.forEach(
+                (flag, description) -> text.append(".TP\n.B %s\n%s\n".formatted(escape(flag), escape(description))));
         return text.toString();
     }
 
     /**
-     * Escapes a line for roff, the markup language of manual pages. A leading dot is also escaped,
-     * because roff would read the line as a formatting command.
+     * Escapes a line for roff, the markup language of manual pages. A leading dot is also escaped, because roff would
+     * read the line as a formatting command.
      */
     private static String escape(String text) {
-        String escaped =
-                text.replace("\\", "\\e")
-                        .replace("-", "\\-")
-                        .replace("\"", "\\(dq")
-                        .replace("'", "\\(aq")
-                        .replace("~", "\\(ti");
+        String escaped = text.replace("\\", "\\e")
+                .replace("-", "\\-")
+                .replace("\"", "\\(dq")
+                .replace("'", "\\(aq")
+                .replace("~", "\\(ti");
         return escaped.startsWith(".") ? "\\&" + escaped : escaped;
     }
 }

@@ -14,24 +14,20 @@ public record MarkdownReference(String program, CommandSpecs commands) {
     public String render(String introduction, Map<String, List<String>> sections) {
         Map<String, String> common = commands.commonFlags();
         var page = new StringBuilder();
-        page.append(
-                "<!-- Generated from commands.txt. Do not edit this page; run `make reference`. -->\n\n");
+        page.append("<!-- Generated from commands.txt. Do not edit this page; run `make reference`. -->\n\n");
         page.append("# %s command reference\n\n%s\n\n".formatted(program, introduction));
         sections.forEach((title, names) -> page.append(overview(title, names)));
         page.append("## Common flags\n").append(table(common));
         sections.values().stream()
                 .flatMap(List::stream)
-                .flatMap(top ->
-                        commands.names().stream()
-                                .filter(name -> (name + " ").startsWith(top + " ")))
+                .flatMap(top -> commands.names().stream().filter(name -> (name + " ").startsWith(top + " ")))
                 .forEach(name -> page.append(section(name, common)));
         return page.toString();
     }
 
     private String overview(String title, List<String> names) {
         return names.stream()
-                .map(name ->
-                        "| [`%s`](#%1$s) | %s |\n".formatted(name, escape(commands.summary(name))))
+                .map(name -> "| [`%s`](#%1$s) | %s |\n".formatted(name, escape(commands.summary(name))))
                 .collect(Collectors.joining("", "| %s | |\n|---|---|\n".formatted(title), "\n"));
     }
 
@@ -47,20 +43,19 @@ public record MarkdownReference(String program, CommandSpecs commands) {
         section.append(table(commands.specificFlags(name)));
         Map<String, String> accepted = commands.commonFlags(name);
         if (!accepted.isEmpty()) {
-            List<String> missing =
-                    common.keySet().stream().filter(flag -> !accepted.containsKey(flag)).toList();
+            List<String> missing = common.keySet().stream()
+                    .filter(flag -> !accepted.containsKey(flag))
+                    .toList();
             section.append("\nAccepts the [common flags](#common-flags)");
             if (!missing.isEmpty()) {
-                section.append(
-                        missing.stream()
-                                .map(flag -> flag.replaceFirst("=.*", ""))
-                                .collect(Collectors.joining("`, `", " except `", "`")));
+                section.append(missing.stream()
+                        .map(flag -> flag.replaceFirst("=.*", ""))
+                        .collect(Collectors.joining("`, `", " except `", "`")));
             }
             section.append(".\n");
         }
         List<String> examples = commands.examples(name);
-        section.append(examples.size() == 1 ? "\nExample:\n" : "\nExamples:\n")
-                .append("\n```shell\n");
+        section.append(examples.size() == 1 ? "\nExample:\n" : "\nExamples:\n").append("\n```shell\n");
         examples.forEach(example -> section.append(program + " " + example + "\n"));
         return section.append("```\n").toString();
     }
@@ -71,15 +66,13 @@ public record MarkdownReference(String program, CommandSpecs commands) {
         }
         var table = new StringBuilder("\n| Flag | Description |\n|---|---|\n");
         flags.forEach((flag, description) ->
-                table.append(
-                        "| `%s` | %s |\n"
-                                .formatted(flag.replace("|", "\\|"), escape(description))));
+                table.append("| `%s` | %s |\n".formatted(flag.replace("|", "\\|"), escape(description))));
         return table.toString();
     }
 
     /**
-     * Escapes a plain help text so that Markdown does not read it as HTML, a link, a table cell
-     * boundary, asterisk emphasis or strikethrough.
+     * Escapes a plain help text so that Markdown does not read it as HTML, a link, a table cell boundary, asterisk
+     * emphasis or strikethrough.
      */
     private static String escape(String text) {
         return text.replaceAll("[\\\\<*|~\\[]", "\\\\$0");

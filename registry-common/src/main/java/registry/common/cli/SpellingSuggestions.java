@@ -8,22 +8,18 @@ import java.util.Optional;
 public final class SpellingSuggestions {
     private SpellingSuggestions() {}
 
-    /**
-     * Returns the known word with the smallest edit distance from {@code word}, or empty if none is
-     * close.
-     */
+    /** Returns the known word with the smallest edit distance from {@code word}, or empty if none is close. */
     public static Optional<String> of(String word, Collection<String> known) {
         int maxDistance = word.length() < 3 ? 0 : word.length() < 6 ? 1 : 2;
         return known.stream()
                 .filter(each -> distance(word, each) <= maxDistance)
-                .min(
-                        Comparator.comparingInt((String each) -> distance(word, each))
-                                .thenComparing(Comparator.naturalOrder()));
+                .min(Comparator.comparingInt((String each) -> distance(word, each))
+                        .thenComparing(Comparator.naturalOrder()));
     }
 
     /**
-     * Returns the edit distance between two words. Inserting, deleting or replacing a letter counts
-     * as one edit, and so does swapping two adjacent letters.
+     * Returns the edit distance between two words. Inserting, deleting or replacing a letter counts as one edit, and so
+     * does swapping two adjacent letters.
      */
     private static int distance(String one, String other) {
         int[][] steps = new int[one.length() + 1][other.length() + 1];
@@ -34,10 +30,7 @@ public final class SpellingSuggestions {
                     continue;
                 }
                 int replaced = one.charAt(i - 1) == other.charAt(j - 1) ? 0 : 1;
-                steps[i][j] =
-                        Math.min(
-                                Math.min(steps[i - 1][j], steps[i][j - 1]) + 1,
-                                steps[i - 1][j - 1] + replaced);
+                steps[i][j] = Math.min(Math.min(steps[i - 1][j], steps[i][j - 1]) + 1, steps[i - 1][j - 1] + replaced);
                 if (i > 1
                         && j > 1
                         && one.charAt(i - 1) == other.charAt(j - 2)

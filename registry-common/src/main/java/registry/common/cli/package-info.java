@@ -1,6 +1,6 @@
 /**
- * Command-line parsing with the rules of Go's flag package, and the generation of help texts,
- * manual pages and the Markdown command reference.
+ * Command-line parsing with the rules of Go's flag package, and the generation of help texts, manual pages and the
+ * Markdown command reference.
  */
 @NullMarked
 package registry.common.cli;

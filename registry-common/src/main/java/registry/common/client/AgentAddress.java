@@ -31,8 +31,8 @@ record AgentAddress(URI uri, ClientTls tls) {
     }
 
     /**
-     * Returns the request target. If the address is an HTTP or HTTPS URL with a path, that path
-     * becomes a prefix of the API path.
+     * Returns the request target. If the address is an HTTP or HTTPS URL with a path, that path becomes a prefix of the
+     * API path.
      */
     String target(String pathAndQuery) {
         return isUnixSocket() ? pathAndQuery : uri.getRawPath() + pathAndQuery;

@@ -8,9 +8,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Encodes the request line and headers of an HTTP/1.1 request (RFC 9112). It rejects input that
- * could inject another header or request. The error messages are modeled on those of Go's HTTP
- * client.
+ * Encodes the request line and headers of an HTTP/1.1 request (RFC 9112). It rejects input that could inject another
+ * header or request. The error messages are modeled on those of Go's HTTP client.
  */
 public final class Http1RequestEncoder {
     private static final Pattern TOKEN = Pattern.compile("[!#$%&'*+.^_`|~0-9A-Za-z-]+");
@@ -31,8 +30,8 @@ public final class Http1RequestEncoder {
     }
 
     /**
-     * Adds a header unless the value is null. Surrounding whitespace is removed, because values
-     * that are read from files often end with a newline.
+     * Adds a header unless the value is null. Surrounding whitespace is removed, because values that are read from
+     * files often end with a newline.
      */
     public Http1RequestEncoder add(String name, @Nullable String value) throws ProtocolException {
         if (value != null) {
@@ -57,8 +56,7 @@ public final class Http1RequestEncoder {
         return (text + "\r\n").getBytes(StandardCharsets.UTF_8);
     }
 
-    private static void require(Pattern allowed, String text, String message)
-            throws ProtocolException {
+    private static void require(Pattern allowed, String text, String message) throws ProtocolException {
         if (!allowed.matcher(text).matches()) {
             throw new ProtocolException("net/http: " + message);
         }

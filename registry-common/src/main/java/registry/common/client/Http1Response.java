@@ -18,8 +18,8 @@ import org.apache.hc.core5.http.impl.io.ContentLengthInputStream;
 import org.apache.hc.core5.http.impl.io.SessionInputBufferImpl;
 
 /**
- * An HTTP/1.1 response (RFC 9112) that is read from a connection. The error messages for a
- * malformed status line and for oversized headers follow those of Go's HTTP client.
+ * An HTTP/1.1 response (RFC 9112) that is read from a connection. The error messages for a malformed status line and
+ * for oversized headers follow those of Go's HTTP client.
  */
 public final class Http1Response {
     private static final int MAX_HEADER_BYTES = 64 << 10;
@@ -30,11 +30,10 @@ public final class Http1Response {
     private static final Set<String> BRIEF_HEADERS =
             Set.of("content-encoding", "content-length", "location", "transfer-encoding");
 
-    private static final Http1Config TRAILER_LIMITS =
-            Http1Config.custom()
-                    .setMaxHeaderCount(8)
-                    .setMaxLineLength(MAX_BRIEF_LINE_CHARS)
-                    .build();
+    private static final Http1Config TRAILER_LIMITS = Http1Config.custom()
+            .setMaxHeaderCount(8)
+            .setMaxLineLength(MAX_BRIEF_LINE_CHARS)
+            .build();
 
     private static final int BUFFER_BYTES = 512;
     private static final long UNTIL_CLOSED = Long.MAX_VALUE;
@@ -62,31 +61,27 @@ public final class Http1Response {
         long start = lineBytes;
         for (String line = readLine(); !line.isEmpty(); line = readLine()) {
             if (lineBytes - start > MAX_HEADER_BYTES) {
-                throw new IOException(
-                        "server response headers exceeded " + MAX_HEADER_BYTES + " bytes; aborted");
+                throw new IOException("server response headers exceeded " + MAX_HEADER_BYTES + " bytes; aborted");
             }
             int colon = line.indexOf(':');
             String name = line.substring(0, Math.max(0, colon)).strip();
             if (colon > 0
                     && (!isBrief
-                            || (BRIEF_HEADERS.contains(name.toLowerCase(Locale.ROOT))
-                                    && !headers.containsKey(name)))) {
+                            || (BRIEF_HEADERS.contains(name.toLowerCase(Locale.ROOT)) && !headers.containsKey(name)))) {
                 headers.computeIfAbsent(name, _ -> new ArrayList<>())
                         .add(line.substring(colon + 1).strip());
             }
         }
     }
 
-    /**
-     * Reads the status line and headers of a response. Informational (1xx) responses are skipped.
-     */
+    /** Reads the status line and headers of a response. Informational (1xx) responses are skipped. */
     public static Http1Response read(InputStream in) throws IOException {
         return read(in, false);
     }
 
     /**
-     * Reads a response like {@link #read} in little memory. Keeps only the headers that describe
-     * the body or a redirect, and truncates long lines.
+     * Reads a response like {@link #read} in little memory. Keeps only the headers that describe the body or a
+     * redirect, and truncates long lines.
      */
     public static Http1Response readBrief(InputStream in) throws IOException {
         return read(in, true);
@@ -120,9 +115,9 @@ public final class Http1Response {
     }
 
     /**
-     * Returns the body. It ends after {@code Content-Length} bytes, after the last chunk, or else
-     * when the connection closes. If the body has a length or is chunked, reading it throws an
-     * {@link IOException} when the connection closes early. Closing it has no effect.
+     * Returns the body. It ends after {@code Content-Length} bytes, after the last chunk, or else when the connection
+     * closes. If the body has a length or is chunked, reading it throws an {@link IOException} when the connection
+     * closes early. Closing it has no effect.
      */
     public InputStream body() throws IOException {
         var buffer = new SessionInputBufferImpl(BUFFER_BYTES, MAX_BRIEF_LINE_CHARS);
@@ -180,13 +175,10 @@ public final class Http1Response {
                 text.append((char) b);
             }
             if (++lineBytes - start > MAX_HEADER_BYTES) {
-                throw new IOException(
-                        "a line of the HTTP response exceeds " + MAX_HEADER_BYTES + " bytes");
+                throw new IOException("a line of the HTTP response exceeds " + MAX_HEADER_BYTES + " bytes");
             }
         }
         int end = text.length();
-        return end > 0 && text.charAt(end - 1) == '\r'
-                ? text.substring(0, end - 1)
-                : text.toString();
+        return end > 0 && text.charAt(end - 1) == '\r' ? text.substring(0, end - 1) : text.toString();
     }
 }

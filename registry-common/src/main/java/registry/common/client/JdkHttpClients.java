@@ -12,9 +12,9 @@ import registry.common.net.ProxyEnvironment;
 import registry.common.tls.CipherSuites;
 
 /**
- * The factory of all {@link HttpClient} instances. The clients carry credentials and signing keys,
- * so they {@linkplain CipherSuites#disableLegacyTls reject legacy TLS} and follow no redirects. The
- * caller must shut its client down.
+ * The factory of all {@link HttpClient} instances. The clients carry credentials and signing keys, so they
+ * {@linkplain CipherSuites#disableLegacyTls reject legacy TLS} and follow no redirects. The caller must shut its client
+ * down.
  */
 public final class JdkHttpClients {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
@@ -27,8 +27,8 @@ public final class JdkHttpClients {
     }
 
     /**
-     * Returns a client that uses the proxy for {@code server}, if there is one. It must be an HTTP
-     * proxy without authentication.
+     * Returns a client that uses the proxy for {@code server}, if there is one. It must be an HTTP proxy without
+     * authentication.
      *
      * @throws IllegalArgumentException if the URL of the proxy is invalid
      */
@@ -36,10 +36,7 @@ public final class JdkHttpClients {
         GoUrl proxy = proxies.proxyFor(GoUrl.parse(server.toString()));
         return proxy == null
                 ? direct(tls)
-                : create(
-                        tls,
-                        ProxySelector.of(
-                                InetSocketAddress.createUnresolved(proxy.host(), proxy.port())));
+                : create(tls, ProxySelector.of(InetSocketAddress.createUnresolved(proxy.host(), proxy.port())));
     }
 
     private static HttpClient create(SSLContext tls, ProxySelector proxy) {

@@ -30,22 +30,22 @@ import registry.common.limit.DecodingMemory;
 import registry.common.tls.ClientTls;
 
 /**
- * An HTTP/1.1 client for one agent. It returns error responses instead of throwing, and does not
- * follow redirects. This class is thread-safe. Calls block. A call that waits on a TCP connection
- * can be interrupted only if it runs on a virtual thread.
+ * An HTTP/1.1 client for one agent. It returns error responses instead of throwing, and does not follow redirects. This
+ * class is thread-safe. Calls block. A call that waits on a TCP connection can be interrupted only if it runs on a
+ * virtual thread.
  *
- * <p>The class manages its own connections because the JDK's HTTP clients do not support Unix
- * sockets.
+ * <p>The class manages its own connections because the JDK's HTTP clients do not support Unix sockets.
  */
 public final class RegistryClient implements AutoCloseable {
     /** How long a connection may be idle and still be reused for a request that can be retried. */
     private static final long IDLE_TIMEOUT_NANOS = Duration.ofSeconds(5).toNanos();
 
     /**
-     * How long a connection may be idle and still be reused for a request that cannot be retried.
-     * The limit is short because the agent may close an idle connection.
+     * How long a connection may be idle and still be reused for a request that cannot be retried. The limit is short
+     * because the agent may close an idle connection.
      */
-    private static final long NO_RETRY_IDLE_TIMEOUT_NANOS = Duration.ofMillis(100).toNanos();
+    private static final long NO_RETRY_IDLE_TIMEOUT_NANOS =
+            Duration.ofMillis(100).toNanos();
 
     private static final int BUFFER_BYTES = 16 << 10;
 
@@ -86,8 +86,8 @@ public final class RegistryClient implements AutoCloseable {
         }
 
         /**
-         * Returns the {@code X-Consul-Index} header, if present, as an unsigned number. It is
-         * unsigned because the index of {@code /v1/event/list} uses all 64 bits.
+         * Returns the {@code X-Consul-Index} header, if present, as an unsigned number. It is unsigned because the
+         * index of {@code /v1/event/list} uses all 64 bits.
          */
         public OptionalLong index() {
             return header("X-Consul-Index").filter(text -> text.matches("[0-9]{1,20}")).stream()
@@ -97,9 +97,7 @@ public final class RegistryClient implements AutoCloseable {
 
         public Optional<String> header(String name) {
             List<String> values = headers.get(name);
-            return values == null || values.isEmpty()
-                    ? Optional.empty()
-                    : Optional.of(values.getFirst());
+            return values == null || values.isEmpty() ? Optional.empty() : Optional.of(values.getFirst());
         }
     }
 
@@ -107,8 +105,7 @@ public final class RegistryClient implements AutoCloseable {
      * Creates a client that reuses connections.
      *
      * @param agent {@code http://host:port}, {@code https://host:port} or {@code unix:///path}
-     * @param token the ACL token to send as {@code X-Consul-Token}, or null or an empty string for
-     *     none
+     * @param token the ACL token to send as {@code X-Consul-Token}, or null or an empty string for none
      */
     public RegistryClient(URI agent, @Nullable String token) {
         this(agent, token, ClientTls.DEFAULT);
@@ -123,19 +120,12 @@ public final class RegistryClient implements AutoCloseable {
         }
     }
 
-    /**
-     * Creates a client that reuses connections and uses the given TLS settings for {@code https}.
-     */
+    /** Creates a client that reuses connections and uses the given TLS settings for {@code https}. */
     public RegistryClient(URI agent, @Nullable String token, ClientTls tls) {
-        this(
-                agent,
-                token == null || token.isEmpty() ? Map.of() : Map.of("X-Consul-Token", token),
-                tls,
-                true);
+        this(agent, token == null || token.isEmpty() ? Map.of() : Map.of("X-Consul-Token", token), tls, true);
     }
 
-    private RegistryClient(
-            URI agent, Map<String, String> headers, ClientTls tls, boolean keepsConnections) {
+    private RegistryClient(URI agent, Map<String, String> headers, ClientTls tls, boolean keepsConnections) {
         this.agent = new AgentAddress(agent, tls);
         this.headers = Map.copyOf(headers);
         this.keepsConnections = keepsConnections;
@@ -151,15 +141,14 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     /**
-     * Sends a request and returns the response. If a reused connection fails with an error other
-     * than a timeout, the request is retried once on a new connection. Only GET requests without a
-     * body are retried.
+     * Sends a request and returns the response. If a reused connection fails with an error other than a timeout, the
+     * request is retried once on a new connection. Only GET requests without a body are retried.
      *
      * @param pathAndQuery the percent-encoded target, starting with {@code /v1/}
-     * @param timeout how long to wait for the response. For a blocking query, it must exceed the
-     *     wait time plus the jitter, which is up to 1/16 of the wait time.
-     * @throws IOException if the agent is unreachable, the timeout expires, or the response does
-     *     not fit in {@link DecodingMemory}
+     * @param timeout how long to wait for the response. For a blocking query, it must exceed the wait time plus the
+     *     jitter, which is up to 1/16 of the wait time.
+     * @throws IOException if the agent is unreachable, the timeout expires, or the response does not fit in
+     *     {@link DecodingMemory}
      */
     public Response send(String method, String pathAndQuery, byte[] body, Duration timeout)
             throws IOException, InterruptedException {
@@ -167,18 +156,12 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     /**
-     * Sends a request as {@link #send(String, String, byte[], Duration)} does, and optionally
-     * streams the response. A request with a sink is never retried.
+     * Sends a request as {@link #send(String, String, byte[], Duration)} does, and optionally streams the response. A
+     * request with a sink is never retried.
      *
-     * @param sink receives the body if the status is 200. Any other body is returned in the
-     *     response.
+     * @param sink receives the body if the status is 200. Any other body is returned in the response.
      */
-    public Response send(
-            String method,
-            String pathAndQuery,
-            byte[] body,
-            Duration timeout,
-            @Nullable OutputStream sink)
+    public Response send(String method, String pathAndQuery, byte[] body, Duration timeout, @Nullable OutputStream sink)
             throws IOException, InterruptedException {
         var request = new Request(method, pathAndQuery, body);
         long deadline = System.nanoTime() + timeout.toNanos();
@@ -187,9 +170,7 @@ public final class RegistryClient implements AutoCloseable {
         // response.
         boolean isRetryable = method.equals("GET") && body.length == 0 && sink == null;
         try {
-            Socket pooled =
-                    takeIdleConnection(
-                            isRetryable ? IDLE_TIMEOUT_NANOS : NO_RETRY_IDLE_TIMEOUT_NANOS);
+            Socket pooled = takeIdleConnection(isRetryable ? IDLE_TIMEOUT_NANOS : NO_RETRY_IDLE_TIMEOUT_NANOS);
             if (pooled != null) {
                 try {
                     return exchange(pooled, request, sink, timeout, deadline);
@@ -213,21 +194,18 @@ public final class RegistryClient implements AutoCloseable {
         }
     }
 
-    public Response get(String pathAndQuery, Duration timeout)
-            throws IOException, InterruptedException {
+    public Response get(String pathAndQuery, Duration timeout) throws IOException, InterruptedException {
         return send("GET", pathAndQuery, new byte[0], timeout);
     }
 
-    public Response put(String pathAndQuery, byte[] body, Duration timeout)
-            throws IOException, InterruptedException {
+    public Response put(String pathAndQuery, byte[] body, Duration timeout) throws IOException, InterruptedException {
         return send("PUT", pathAndQuery, body, timeout);
     }
 
     /**
      * Streams a large response over a new connection.
      *
-     * @param sink receives the body if the status is 200. Any other body is returned in the
-     *     response.
+     * @param sink receives the body if the status is 200. Any other body is returned in the response.
      */
     public Response download(String pathAndQuery, OutputStream sink) throws IOException {
         return transfer(new Request("GET", pathAndQuery, new byte[0]), sink, TRANSFER_READ_TIMEOUT);
@@ -249,19 +227,12 @@ public final class RegistryClient implements AutoCloseable {
     /**
      * Sends a request over a new connection, without a deadline.
      *
-     * @param sink receives the body if the status is 200. Any other body is returned in the
-     *     response.
+     * @param sink receives the body if the status is 200. Any other body is returned in the response.
      * @param readTimeout the longest time to wait for more data
      */
-    private Response transfer(Request request, @Nullable OutputStream sink, Duration readTimeout)
-            throws IOException {
+    private Response transfer(Request request, @Nullable OutputStream sink, Duration readTimeout) throws IOException {
         try {
-            return exchange(
-                    agent.connect(),
-                    request,
-                    sink,
-                    readTimeout,
-                    System.nanoTime() + Long.MAX_VALUE / 2);
+            return exchange(agent.connect(), request, sink, readTimeout, System.nanoTime() + Long.MAX_VALUE / 2);
         } catch (IOException e) {
             throw agent.explain(e);
         }
@@ -271,9 +242,7 @@ public final class RegistryClient implements AutoCloseable {
         // Close the oldest connection if it has expired. This gradually shrinks the pool after a
         // burst of requests.
         IdleConnection first = idle.peekFirst();
-        if (first != null
-                && System.nanoTime() - first.since >= IDLE_TIMEOUT_NANOS
-                && idle.remove(first)) {
+        if (first != null && System.nanoTime() - first.since >= IDLE_TIMEOUT_NANOS && idle.remove(first)) {
             first.connection.close();
         }
         for (IdleConnection last = idle.pollLast(); last != null; last = idle.pollLast()) {
@@ -286,18 +255,13 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     private Response exchange(
-            Socket connection,
-            Request request,
-            @Nullable OutputStream sink,
-            Duration readTimeout,
-            long deadline)
+            Socket connection, Request request, @Nullable OutputStream sink, Duration readTimeout, long deadline)
             throws IOException {
         boolean reusable = false;
         try (var memory = new DecodingMemory()) {
             connection.setSoTimeout(Math.clamp(readTimeout.toMillis(), 1, Integer.MAX_VALUE));
             write(request, connection.getOutputStream());
-            Http1Response response =
-                    Http1Response.read(new BufferedInputStream(connection.getInputStream()));
+            Http1Response response = Http1Response.read(new BufferedInputStream(connection.getInputStream()));
             agent.tls().markAccepted();
             List<byte[]> body = new ArrayList<>();
             InputStream in = response.body();
@@ -325,7 +289,8 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     private static byte[] concatenate(List<byte[]> chunks) {
-        var all = ByteBuffer.allocate(chunks.stream().mapToInt(chunk -> chunk.length).sum());
+        var all = ByteBuffer.allocate(
+                chunks.stream().mapToInt(chunk -> chunk.length).sum());
         chunks.forEach(all::put);
         return all.array();
     }

@@ -7,8 +7,8 @@ import java.util.TreeMap;
 import registry.common.net.PercentEncoding;
 
 /**
- * Builds a query string as Go's {@code url.Values} does: parameters are sorted by name, and an
- * empty value is written as {@code name=}.
+ * Builds a query string as Go's {@code url.Values} does: parameters are sorted by name, and an empty value is written
+ * as {@code name=}.
  */
 public final class UrlQuery {
     private final TreeMap<String, List<String>> values = new TreeMap<>();
@@ -27,18 +27,13 @@ public final class UrlQuery {
         return condition ? add(name, value) : this;
     }
 
-    /**
-     * Returns the query with its leading question mark, or an empty string if there are no
-     * parameters.
-     */
+    /** Returns the query with its leading question mark, or an empty string if there are no parameters. */
     public String encoded() {
         var text = new StringBuilder();
         for (Map.Entry<String, List<String>> entry : values.entrySet()) {
             for (String value : entry.getValue()) {
                 text.append(text.isEmpty() ? '?' : '&');
-                text.append(PercentEncoding.query(entry.getKey()))
-                        .append('=')
-                        .append(PercentEncoding.query(value));
+                text.append(PercentEncoding.query(entry.getKey())).append('=').append(PercentEncoding.query(value));
             }
         }
         return text.toString();

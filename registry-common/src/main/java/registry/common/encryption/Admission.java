@@ -6,25 +6,19 @@ package registry.common.encryption;
  * <p>{@link #decide} is the only place that decides what an incoming peer may do. The rules are:
  *
  * <ol>
- *   <li>If {@code verify_incoming} is set, the RPC port requires TLS, and a verified certificate
- *       determines the peer's role. Without {@code verify_incoming}, certificates grant nothing,
- *       because the same CA usually signs the certificates of HTTPS clients.
- *   <li>Every other peer must prove that it has a gossip key, if a key is required. This applies
- *       inside TLS as well.
+ *   <li>If {@code verify_incoming} is set, the RPC port requires TLS, and a verified certificate determines the peer's
+ *       role. Without {@code verify_incoming}, certificates grant nothing, because the same CA usually signs the
+ *       certificates of HTTPS clients.
+ *   <li>Every other peer must prove that it has a gossip key, if a key is required. This applies inside TLS as well.
  * </ol>
  *
  * @param keyRequired whether {@code encrypt} is set and {@code encrypt_verify_incoming} is true
  * @param verifyIncoming whether {@code verify_incoming} applies to the RPC port
- * @param certificateOptional whether {@code auto_encrypt.allow_tls} admits client agents that have
- *     no certificate
- * @param verifyServerHostname whether {@code verify_server_hostname} reserves the server role for
- *     server certificates
+ * @param certificateOptional whether {@code auto_encrypt.allow_tls} admits client agents that have no certificate
+ * @param verifyServerHostname whether {@code verify_server_hostname} reserves the server role for server certificates
  */
 public record Admission(
-        boolean keyRequired,
-        boolean verifyIncoming,
-        boolean certificateOptional,
-        boolean verifyServerHostname) {
+        boolean keyRequired, boolean verifyIncoming, boolean certificateOptional, boolean verifyServerHostname) {
 
     /** A port on which agents accept connections from each other. */
     public enum Port {
@@ -39,13 +33,13 @@ public record Admission(
         /** The peer may gossip, or send requests as a client agent of this datacenter. */
         CLIENT,
         /**
-         * The peer has the {@link #CLIENT} permissions, and may also forward requests as a server
-         * of another datacenter.
+         * The peer has the {@link #CLIENT} permissions, and may also forward requests as a server of another
+         * datacenter.
          */
         FEDERATED,
         /**
-         * The peer has the {@link #FEDERATED} permissions, and may also take part in Raft and
-         * forward requests to the leader.
+         * The peer has the {@link #FEDERATED} permissions, and may also take part in Raft and forward requests to the
+         * leader.
          */
         SERVER
     }
@@ -55,15 +49,11 @@ public record Admission(
         NOT_USED,
         NO_CERTIFICATE,
         /**
-         * A certificate that is signed by the configured CA but is not valid for this datacenter's
-         * server name. If {@code verify_server_hostname} is disabled, server certificates also get
-         * this value.
+         * A certificate that is signed by the configured CA but is not valid for this datacenter's server name. If
+         * {@code verify_server_hostname} is disabled, server certificates also get this value.
          */
         CLIENT_CERTIFICATE,
-        /**
-         * A certificate that is signed by the configured CA and is valid for this datacenter's
-         * server name.
-         */
+        /** A certificate that is signed by the configured CA and is valid for this datacenter's server name. */
         SERVER_CERTIFICATE
     }
 
@@ -106,8 +96,8 @@ public record Admission(
     }
 
     /**
-     * Returns the highest role that a peer without a certificate can obtain, with or without TLS.
-     * {@code key} is true if the peer has the gossip key.
+     * Returns the highest role that a peer without a certificate can obtain, with or without TLS. {@code key} is true
+     * if the peer has the gossip key.
      */
     public Role roleWithoutCertificate(Port port, boolean key) {
         Role plain = decide(port, new Credentials(key, Tls.NOT_USED));
@@ -115,10 +105,7 @@ public record Admission(
         return plain.compareTo(overTls) > 0 ? plain : overTls;
     }
 
-    /**
-     * Returns the role that each kind of credential obtains on a port, as {@code key=value} fields
-     * for the log.
-     */
+    /** Returns the role that each kind of credential obtains on a port, as {@code key=value} fields for the log. */
     public String describe(Port port) {
         return "unauthenticated=%s gossip_key_only=%s client_certificate_only=%s"
                 .formatted(

@@ -8,8 +8,8 @@ import javax.crypto.spec.IvParameterSpec;
 import org.jspecify.annotations.Nullable;
 
 /**
- * ChaCha20-Poly1305 with a counter as the nonce. A counter value must never be reused with the same
- * key. This class is not thread-safe.
+ * ChaCha20-Poly1305 with a counter as the nonce. A counter value must never be reused with the same key. This class is
+ * not thread-safe.
  */
 final class Aead {
     static final int TAG_BYTES = 16;
@@ -47,7 +47,8 @@ final class Aead {
     }
 
     private void init(int mode, long counter, byte[] associated) throws GeneralSecurityException {
-        byte[] nonce = ByteBuffer.allocate(NONCE_BYTES).putInt(0).putLong(counter).array();
+        byte[] nonce =
+                ByteBuffer.allocate(NONCE_BYTES).putInt(0).putLong(counter).array();
         cipher.init(mode, key, new IvParameterSpec(nonce));
         cipher.updateAAD(associated);
     }

@@ -12,15 +12,14 @@ import registry.common.util.ByteArrays;
 import registry.common.util.LruMap;
 
 /**
- * Encryption for individual datagrams. Each process has a random sender ID, and derives its
- * encryption key from that ID and the gossip key. Each datagram has a sequence number, and a
- * receiving instance accepts each number only once per sender.
+ * Encryption for individual datagrams. Each process has a random sender ID, and derives its encryption key from that ID
+ * and the gossip key. Each datagram has a sequence number, and a receiving instance accepts each number only once per
+ * sender.
  *
- * <p>The replay windows are kept in memory, and only for the {@link #MAX_CACHED_SENDERS} most
- * recently seen senders. This class therefore accepts a recorded datagram again after a restart, on
- * another node, or after the sender's window has been evicted. The gossip protocol prevents replays
- * in the first two cases. Each payload identifies its destination process by a random ID that
- * changes at every start, and a process ignores payloads for other IDs.
+ * <p>The replay windows are kept in memory, and only for the {@link #MAX_CACHED_SENDERS} most recently seen senders.
+ * This class therefore accepts a recorded datagram again after a restart, on another node, or after the sender's window
+ * has been evicted. The gossip protocol prevents replays in the first two cases. Each payload identifies its
+ * destination process by a random ID that changes at every start, and a process ignores payloads for other IDs.
  *
  * <pre>
  * header      "RGU1", sender ID (16 bytes), key ID (8), sequence number (8); authenticated
@@ -38,10 +37,8 @@ public final class DatagramCipher {
     private final Keyring keyring;
     private final byte[] localSenderId = new byte[16];
     private final AtomicLong nextSequence = new AtomicLong();
-    private final Map<SenderKey, SecretKey> keys =
-            Collections.synchronizedMap(new LruMap<>(MAX_CACHED_SENDERS));
-    private final Map<ByteBuffer, ReplayWindow> windows =
-            Collections.synchronizedMap(new LruMap<>(MAX_CACHED_SENDERS));
+    private final Map<SenderKey, SecretKey> keys = Collections.synchronizedMap(new LruMap<>(MAX_CACHED_SENDERS));
+    private final Map<ByteBuffer, ReplayWindow> windows = Collections.synchronizedMap(new LruMap<>(MAX_CACHED_SENDERS));
 
     /** The inputs from which a sender's encryption key is derived. */
     private record SenderKey(ByteBuffer sender, GossipKey key) {}
@@ -52,10 +49,7 @@ public final class DatagramCipher {
         keyring.onRemoval(removed -> keys.clear());
     }
 
-    /**
-     * Encrypts a datagram with the primary key. Returns the input unchanged if outgoing encryption
-     * is disabled.
-     */
+    /** Encrypts a datagram with the primary key. Returns the input unchanged if outgoing encryption is disabled. */
     public byte[] seal(byte[] plain) {
         if (keyring.sendsPlaintext()) {
             return plain;
@@ -64,22 +58,19 @@ public final class DatagramCipher {
         long sequence = nextSequence.getAndIncrement();
         byte[] header = ByteArrays.of(MAGIC, localSenderId, key.id(), sequence);
         byte[] sealed =
-                new Aead(key(ByteBuffer.wrap(localSenderId), key))
-                        .seal(sequence, header, plain, 0, plain.length);
+                new Aead(key(ByteBuffer.wrap(localSenderId), key)).seal(sequence, header, plain, 0, plain.length);
         return ByteArrays.of(header, sealed);
     }
 
     /**
-     * Decrypts a datagram. Returns null if the datagram uses an unknown key, fails authentication,
-     * is a replay, or was sent by this process. An unencrypted datagram is returned unchanged if
-     * encryption is optional, and otherwise results in null.
+     * Decrypts a datagram. Returns null if the datagram uses an unknown key, fails authentication, is a replay, or was
+     * sent by this process. An unencrypted datagram is returned unchanged if encryption is optional, and otherwise
+     * results in null.
      */
     public byte @Nullable [] open(byte[] datagram, int length) {
         ByteBuffer in = ByteBuffer.wrap(datagram, 0, length);
         if (length < HEADER_BYTES || in.getInt(0) != MAGIC) {
-            return Admission.of(keyring).admitsToGossip(false)
-                    ? Arrays.copyOf(datagram, length)
-                    : null;
+            return Admission.of(keyring).admitsToGossip(false) ? Arrays.copyOf(datagram, length) : null;
         }
         byte[] sender = Arrays.copyOfRange(datagram, 4, 20);
         GossipKey key = keyring.find(in.getLong(20));
@@ -88,21 +79,14 @@ public final class DatagramCipher {
             return null;
         }
         ByteBuffer senderId = ByteBuffer.wrap(sender);
-        byte[] plain =
-                new Aead(key(senderId, key))
-                        .open(
-                                sequence,
-                                Arrays.copyOf(datagram, HEADER_BYTES),
-                                datagram,
-                                HEADER_BYTES,
-                                length - HEADER_BYTES);
+        byte[] plain = new Aead(key(senderId, key))
+                .open(sequence, Arrays.copyOf(datagram, HEADER_BYTES), datagram, HEADER_BYTES, length - HEADER_BYTES);
         return plain != null && window(senderId).accepts(sequence) ? plain : null;
     }
 
     @SuppressWarnings("ByteBufferBackingArray") // The sender wraps a whole array.
     private SecretKey key(ByteBuffer sender, GossipKey key) {
-        return keys.computeIfAbsent(
-                new SenderKey(sender, key), senderKey -> key.derive("datagrams", sender.array()));
+        return keys.computeIfAbsent(new SenderKey(sender, key), senderKey -> key.derive("datagrams", sender.array()));
     }
 
     private ReplayWindow window(ByteBuffer sender) {

@@ -8,8 +8,8 @@ import javax.crypto.SecretKey;
 import registry.common.util.ByteArrays;
 
 /**
- * A stream that decrypts the output of {@link EncryptedOutput}. Reading fails at the first frame
- * that does not pass authentication.
+ * A stream that decrypts the output of {@link EncryptedOutput}. Reading fails at the first frame that does not pass
+ * authentication.
  */
 final class EncryptedInput extends InputStream {
     private final DataInputStream in;
@@ -43,8 +43,7 @@ final class EncryptedInput extends InputStream {
             return false;
         }
         int length = high << 8 | in.readUnsignedByte();
-        if (length <= Aead.TAG_BYTES
-                || length > EncryptedOutput.MAX_PLAINTEXT_BYTES + Aead.TAG_BYTES) {
+        if (length <= Aead.TAG_BYTES || length > EncryptedOutput.MAX_PLAINTEXT_BYTES + Aead.TAG_BYTES) {
             throw new IOException("invalid encrypted frame length: " + length + " bytes");
         }
         byte[] sealed = new byte[length];

@@ -7,10 +7,9 @@ import javax.crypto.SecretKey;
 import registry.common.util.ByteArrays;
 
 /**
- * A stream that encrypts data in length-prefixed {@code Aead} frames with at most 16 KiB of
- * plaintext each. Frames are numbered from 0, so a frame fails authentication if it is replayed,
- * reordered or preceded by a missing frame. Every non-empty write produces at least one frame, so
- * callers should buffer small writes.
+ * A stream that encrypts data in length-prefixed {@code Aead} frames with at most 16 KiB of plaintext each. Frames are
+ * numbered from 0, so a frame fails authentication if it is replayed, reordered or preceded by a missing frame. Every
+ * non-empty write produces at least one frame, so callers should buffer small writes.
  */
 final class EncryptedOutput extends FilterOutputStream {
     static final int MAX_PLAINTEXT_BYTES = 16 << 10;

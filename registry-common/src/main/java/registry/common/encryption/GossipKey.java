@@ -12,8 +12,8 @@ import javax.crypto.spec.HKDFParameterSpec;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A key in the gossip keyring. Encryption keys are derived from it with HKDF-SHA256 (RFC 5869).
- * Each key has an ID, which is used on the wire and in logs and does not reveal the key.
+ * A key in the gossip keyring. Encryption keys are derived from it with HKDF-SHA256 (RFC 5869). Each key has an ID,
+ * which is used on the wire and in logs and does not reveal the key.
  */
 public final class GossipKey {
     private final byte[] raw;

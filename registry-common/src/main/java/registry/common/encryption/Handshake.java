@@ -26,9 +26,8 @@ import registry.common.util.ByteArrays;
  *   <li>The client verifies the MAC and sends its own.
  * </ol>
  *
- * <p>Both MACs and the session keys cover the {@link Context}, both nonces and the offered key IDs.
- * A handshake therefore cannot be replayed, relayed between the RPC port and the gossip port, or
- * moved to another TLS session.
+ * <p>Both MACs and the session keys cover the {@link Context}, both nonces and the offered key IDs. A handshake
+ * therefore cannot be replayed, relayed between the RPC port and the gossip port, or moved to another TLS session.
  *
  * <pre>
  * client   "RGS1", nonce (32), number of keys (1), their IDs (8 each)
@@ -58,13 +57,14 @@ public final class Handshake {
      *
      * @param key the gossip key that was used, or null if the connection is not encrypted
      */
-    public record Session(InputStream in, OutputStream out, @Nullable GossipKey key) {}
+    public record Session(
+            InputStream in, OutputStream out, @Nullable GossipKey key) {}
 
     /**
      * The properties of a connection to which a handshake is cryptographically bound.
      *
-     * @param channelBinding the exported keying material of the surrounding TLS session (RFC 9266),
-     *     or an empty array without TLS
+     * @param channelBinding the exported keying material of the surrounding TLS session (RFC 9266), or an empty array
+     *     without TLS
      */
     public record Context(Admission.Port port, byte[] channelBinding) {
         public static final Context GOSSIP = new Context(Admission.Port.GOSSIP, ByteArrays.NONE);
@@ -81,10 +81,7 @@ public final class Handshake {
         }
     }
 
-    /**
-     * An exception indicating that the two sides have no key in common. The connection is still
-     * usable.
-     */
+    /** An exception indicating that the two sides have no key in common. The connection is still usable. */
     public static final class NoCommonKeyException extends HandshakeRejectedException {
         NoCommonKeyException(String reason) {
             super(reason);
@@ -97,11 +94,9 @@ public final class Handshake {
      * Runs the client's side of the handshake, and blocks until it is complete.
      *
      * @param keys the keys to offer, in order of preference
-     * @throws HandshakeRejectedException if the server has none of the keys or cannot prove that it
-     *     has one
+     * @throws HandshakeRejectedException if the server has none of the keys or cannot prove that it has one
      */
-    public static Session dial(
-            Context context, List<GossipKey> keys, InputStream rawIn, OutputStream rawOut)
+    public static Session dial(Context context, List<GossipKey> keys, InputStream rawIn, OutputStream rawOut)
             throws IOException {
         byte[] clientNonce = nonce();
         long[] ids = keys.stream().mapToLong(GossipKey::id).toArray();
@@ -112,26 +107,22 @@ public final class Handshake {
             throw new NoCommonKeyException(
                     switch (reply) {
                         case UNKNOWN_KEY ->
-                                "No installed keys could decrypt the message: this node and the "
-                                        + "peer have no gossip key in common; check encrypt on both "
-                                        + "nodes, or add the missing key with \"registry keyring "
-                                        + "-install=KEY\"";
-                        case ENCRYPTION_DISABLED ->
-                                "this node has a gossip key (encrypt), but the peer has none";
-                        default ->
-                                "unexpected handshake reply; check the port number of the address";
+                            "No installed keys could decrypt the message: this node and the "
+                                    + "peer have no gossip key in common; check encrypt on both "
+                                    + "nodes, or add the missing key with \"registry keyring "
+                                    + "-install=KEY\"";
+                        case ENCRYPTION_DISABLED -> "this node has a gossip key (encrypt), but the peer has none";
+                        default -> "unexpected handshake reply; check the port number of the address";
                     });
         }
         int keyIndex = in.readUnsignedByte();
         if (keyIndex >= keys.size()) {
-            throw new HandshakeRejectedException(
-                    "the peer selected a gossip key that was not offered");
+            throw new HandshakeRejectedException("the peer selected a gossip key that was not offered");
         }
         GossipKey key = keys.get(keyIndex);
         byte[] serverNonce = bytes(in, NONCE_BYTES);
         byte[] salt = context.salt(clientNonce, serverNonce, ids);
-        if (!MessageDigest.isEqual(
-                bytes(in, MAC_BYTES), mac(key.derive("answer proof", salt), salt))) {
+        if (!MessageDigest.isEqual(bytes(in, MAC_BYTES), mac(key.derive("answer proof", salt), salt))) {
             throw new HandshakeRejectedException(
                     "the peer did not prove that it has the gossip key; this can happen if the gossip and RPC ports are mixed up, so check that the address has the right port number");
         }
@@ -141,35 +132,30 @@ public final class Handshake {
     }
 
     /**
-     * Asks the server whether it accepts unencrypted traffic, and returns normally if it does. A
-     * node that does not encrypt calls this method instead of {@code dial}. This method blocks.
+     * Asks the server whether it accepts unencrypted traffic, and returns normally if it does. A node that does not
+     * encrypt calls this method instead of {@code dial}. This method blocks.
      *
      * @throws HandshakeRejectedException if the server requires encryption
      */
-    public static void checkPlaintextAccepted(InputStream rawIn, OutputStream rawOut)
-            throws IOException {
+    public static void checkPlaintextAccepted(InputStream rawIn, OutputStream rawOut) throws IOException {
         sendHello(rawOut, new long[0], nonce());
         switch (readReply(new DataInputStream(rawIn))) {
             case PLAINTEXT_ACCEPTED -> {}
             case ENCRYPTION_REQUIRED ->
-                    throw new HandshakeRejectedException(
-                            "the peer requires encryption, but this node does not use a gossip key (encrypt)");
-            default ->
-                    throw new IOException(
-                            "unexpected handshake reply; check that the address is a gossip port");
+                throw new HandshakeRejectedException(
+                        "the peer requires encryption, but this node does not use a gossip key (encrypt)");
+            default -> throw new IOException("unexpected handshake reply; check that the address is a gossip port");
         }
     }
 
     /**
-     * Runs the server's side of the handshake, after {@code MAGIC} has been read. This method
-     * blocks.
+     * Runs the server's side of the handshake, after {@code MAGIC} has been read. This method blocks.
      *
-     * @return the session, or null if the client only asks whether unencrypted traffic is accepted,
-     *     or closes the connection without sending its MAC
+     * @return the session, or null if the client only asks whether unencrypted traffic is accepted, or closes the
+     *     connection without sending its MAC
      * @throws HandshakeRejectedException if the client does not prove that it has an installed key
      */
-    public static @Nullable Session accept(
-            Context context, Keyring keyring, InputStream rawIn, OutputStream rawOut)
+    public static @Nullable Session accept(Context context, Keyring keyring, InputStream rawIn, OutputStream rawOut)
             throws IOException {
         var in = new DataInputStream(rawIn);
         byte[] clientNonce = bytes(in, NONCE_BYTES);
@@ -180,15 +166,12 @@ public final class Handshake {
         if (ids.length == 0) {
             send(
                     rawOut,
-                    Admission.of(keyring).admitsToGossip(false)
-                            ? Reply.PLAINTEXT_ACCEPTED
-                            : Reply.ENCRYPTION_REQUIRED);
+                    Admission.of(keyring).admitsToGossip(false) ? Reply.PLAINTEXT_ACCEPTED : Reply.ENCRYPTION_REQUIRED);
             return null;
         }
         if (!keyring.isEnabled()) {
             send(rawOut, Reply.ENCRYPTION_DISABLED);
-            throw new NoCommonKeyException(
-                    "the peer has a gossip key (encrypt), but this node has none");
+            throw new NoCommonKeyException("the peer has a gossip key (encrypt), but this node has none");
         }
         int keyIndex = 0;
         while (keyIndex < ids.length - 1 && keyring.find(ids[keyIndex]) == null) {
@@ -197,18 +180,16 @@ public final class Handshake {
         GossipKey key = keyring.find(ids[keyIndex]);
         if (key == null) {
             send(rawOut, Reply.UNKNOWN_KEY);
-            throw new NoCommonKeyException(
-                    "the peer's gossip key %s is not in this node's keyring"
-                            .formatted(GossipKey.formatId(ids[keyIndex])));
+            throw new NoCommonKeyException("the peer's gossip key %s is not in this node's keyring"
+                    .formatted(GossipKey.formatId(ids[keyIndex])));
         }
         byte[] serverNonce = nonce();
         byte[] salt = context.salt(clientNonce, serverNonce, ids);
-        rawOut.write(
-                ByteArrays.of(
-                        (byte) Reply.ACCEPTED.ordinal(),
-                        (byte) keyIndex,
-                        serverNonce,
-                        mac(key.derive("answer proof", salt), salt)));
+        rawOut.write(ByteArrays.of(
+                (byte) Reply.ACCEPTED.ordinal(),
+                (byte) keyIndex,
+                serverNonce,
+                mac(key.derive("answer proof", salt), salt)));
         rawOut.flush();
         byte[] proof = in.readNBytes(MAC_BYTES);
         if (proof.length == 0) {
@@ -216,24 +197,17 @@ public final class Handshake {
         }
         if (!MessageDigest.isEqual(proof, mac(key.derive("dial proof", salt), salt))) {
             throw new HandshakeRejectedException(
-                    "the peer did not prove that it has gossip key %s"
-                            .formatted(GossipKey.formatId(key.id())));
+                    "the peer did not prove that it has gossip key %s".formatted(GossipKey.formatId(key.id())));
         }
         return session(key, salt, rawIn, "dial", rawOut, "answer");
     }
 
     private static Session session(
-            GossipKey key,
-            byte[] salt,
-            InputStream in,
-            String readPurpose,
-            OutputStream out,
-            String writePurpose) {
+            GossipKey key, byte[] salt, InputStream in, String readPurpose, OutputStream out, String writePurpose) {
         return new Session(
                 new BufferedInputStream(new EncryptedInput(in, key.derive(readPurpose, salt))),
                 new BufferedOutputStream(
-                        new EncryptedOutput(out, key.derive(writePurpose, salt)),
-                        EncryptedOutput.MAX_PLAINTEXT_BYTES),
+                        new EncryptedOutput(out, key.derive(writePurpose, salt)), EncryptedOutput.MAX_PLAINTEXT_BYTES),
                 key);
     }
 
@@ -241,8 +215,7 @@ public final class Handshake {
         return ByteArrays.of(Arrays.stream(keyIds).boxed().toArray());
     }
 
-    private static void sendHello(OutputStream out, long[] keyIds, byte[] nonce)
-            throws IOException {
+    private static void sendHello(OutputStream out, long[] keyIds, byte[] nonce) throws IOException {
         out.write(ByteArrays.of(MAGIC, nonce, (byte) keyIds.length, bytes(keyIds)));
         out.flush();
     }

@@ -18,9 +18,9 @@ import registry.common.net.IpNetwork;
 import registry.common.os.DurableFiles;
 
 /**
- * This node's gossip keys, which protect gossip and the RPC port. The first key is the primary key
- * and is used for encryption; all keys can decrypt. If there is a keyring file, a change is written
- * to it before taking effect. This class is thread-safe, and reads do not lock.
+ * This node's gossip keys, which protect gossip and the RPC port. The first key is the primary key and is used for
+ * encryption; all keys can decrypt. If there is a keyring file, a change is written to it before taking effect. This
+ * class is thread-safe, and reads do not lock.
  */
 public final class Keyring {
     private static final Logger log = LoggerFactory.getLogger(Keyring.class);
@@ -31,20 +31,18 @@ public final class Keyring {
     private volatile List<GossipKey> keys;
 
     /**
-     * Whether the keyring file is provisional. A provisional file contains only the configured key,
-     * and this node has not yet used that key to join other members.
+     * Whether the keyring file is provisional. A provisional file contains only the configured key, and this node has
+     * not yet used that key to join other members.
      */
     private volatile boolean provisional;
 
     /**
      * The gossip encryption settings.
      *
-     * @param encrypt the initial key in Base64, or an empty string; the keyring file takes
-     *     precedence
+     * @param encrypt the initial key in Base64, or an empty string; the keyring file takes precedence
      * @param verifyIncoming whether unencrypted incoming traffic is rejected
      * @param verifyOutgoing whether outgoing traffic is encrypted
-     * @param required whether the configuration asks for encryption, so that a missing key is
-     *     logged
+     * @param required whether the configuration asks for encryption, so that a missing key is logged
      * @param keyringFile whether the keyring is stored on disk
      * @param allowedNetworks the networks from which members may connect, or an empty list for any
      */
@@ -65,18 +63,16 @@ public final class Keyring {
     /**
      * Opens the keyring file, or creates it with the configured key.
      *
-     * <p>The file normally takes precedence over the configured key, because keys are rotated at
-     * run time. However, the file is {@linkplain #confirm provisional} until this node has used its
-     * key to join other members. A provisional key may be wrong, so the configured key replaces it.
+     * <p>The file normally takes precedence over the configured key, because keys are rotated at run time. However, the
+     * file is {@linkplain #confirm provisional} until this node has used its key to join other members. A provisional
+     * key may be wrong, so the configured key replaces it.
      *
-     * @param file the keyring file, which contains a JSON list of keys; null to keep the keyring
-     *     only in memory
+     * @param file the keyring file, which contains a JSON list of keys; null to keep the keyring only in memory
      * @throws IOException if the file is invalid
      */
     public static Keyring of(Config config, @Nullable Path file) throws IOException {
         Path keyringFile = config.keyringFile() ? file : null;
-        List<GossipKey> keys =
-                keyringFile != null && Files.exists(keyringFile) ? read(keyringFile) : List.of();
+        List<GossipKey> keys = keyringFile != null && Files.exists(keyringFile) ? read(keyringFile) : List.of();
         boolean provisional = keyringFile != null && isProvisional(keyringFile, keys);
         String encrypt = config.encrypt();
         if (!encrypt.isEmpty() && (keys.isEmpty() || provisional)) {
@@ -88,9 +84,8 @@ public final class Keyring {
             }
         }
         if (config.required() && keys.isEmpty()) {
-            log.warn(
-                    "encrypt_verify_incoming and encrypt_verify_outgoing have no effect because there "
-                            + "is no key: set encrypt (generate a key with \"registry keygen\")");
+            log.warn("encrypt_verify_incoming and encrypt_verify_outgoing have no effect because there "
+                    + "is no key: set encrypt (generate a key with \"registry keygen\")");
         }
         if (!encrypt.isEmpty() && !keys.getFirst().equals(GossipKey.of(encrypt))) {
             log.warn(
@@ -108,9 +103,9 @@ public final class Keyring {
     }
 
     /**
-     * Returns a fingerprint of the keys. The fingerprint is stored in a marker file, which
-     * identifies the keyring file as provisional. If an operator changes the keys in the keyring
-     * file, the fingerprint no longer matches and the marker is ignored.
+     * Returns a fingerprint of the keys. The fingerprint is stored in a marker file, which identifies the keyring file
+     * as provisional. If an operator changes the keys in the keyring file, the fingerprint no longer matches and the
+     * marker is ignored.
      */
     private static byte[] fingerprint(List<GossipKey> keys) {
         return Json.write(keys.stream().map(GossipKey::id).toList());
@@ -122,20 +117,19 @@ public final class Keyring {
     }
 
     /**
-     * Returns whether the keyring file is provisional. The file is provisional until this node has
-     * used its key to join other members, or until the keys are changed. See {@link #confirm}.
+     * Returns whether the keyring file is provisional. The file is provisional until this node has used its key to join
+     * other members, or until the keys are changed. See {@link #confirm}.
      */
     public boolean isProvisional() {
         return provisional;
     }
 
     /**
-     * Records that this node has used its key to join other members, which shows that the key is
-     * correct. Blocks on disk I/O.
+     * Records that this node has used its key to join other members, which shows that the key is correct. Blocks on
+     * disk I/O.
      *
-     * <p>The keyring file is <em>provisional</em> until this method is called or the keys are
-     * changed. If the configuration has a different key at the next start, that key replaces a
-     * provisional file.
+     * <p>The keyring file is <em>provisional</em> until this method is called or the keys are changed. If the
+     * configuration has a different key at the next start, that key replaces a provisional file.
      */
     public synchronized void confirm() throws IOException {
         if (provisional && file != null) {
@@ -154,17 +148,15 @@ public final class Keyring {
             String[] keys = Json.read(Files.readAllBytes(file), String[].class);
             return Arrays.stream(keys).map(GossipKey::of).toList();
         } catch (IOException | UncheckedIOException | IllegalArgumentException e) {
-            throw new IOException(
-                    "keyring \"" + file + "\" is not readable: " + DurableFiles.explain(e), e);
+            throw new IOException("keyring \"" + file + "\" is not readable: " + DurableFiles.explain(e), e);
         }
     }
 
-    /**
-     * Replaces the keyring file atomically and durably. The file is never readable by other users.
-     */
+    /** Replaces the keyring file atomically and durably. The file is never readable by other users. */
     private static void write(@Nullable Path file, List<GossipKey> keys) throws IOException {
         if (file != null) {
-            DurableFiles.replace(file, Json.write(keys.stream().map(GossipKey::toBase64).toList()));
+            DurableFiles.replace(
+                    file, Json.write(keys.stream().map(GossipKey::toBase64).toList()));
         }
     }
 
@@ -206,7 +198,8 @@ public final class Keyring {
         return keys;
     }
 
-    @Nullable GossipKey find(long id) {
+    @Nullable
+    GossipKey find(long id) {
         return keys.stream().filter(key -> key.id() == id).findFirst().orElse(null);
     }
 
@@ -216,8 +209,7 @@ public final class Keyring {
     }
 
     /**
-     * Adds a key for decryption without making it the primary key. Does nothing if the key is
-     * already installed.
+     * Adds a key for decryption without making it the primary key. Does nothing if the key is already installed.
      *
      * @throws IOException if the keyring file cannot be written
      * @throws IllegalArgumentException if the key is invalid
@@ -247,8 +239,7 @@ public final class Keyring {
     }
 
     /**
-     * Removes a key, after which messages encrypted with it are rejected. Does nothing if the key
-     * is not installed.
+     * Removes a key, after which messages encrypted with it are rejected. Does nothing if the key is not installed.
      *
      * @throws IllegalArgumentException if the key is invalid or is the primary key
      */

@@ -3,8 +3,8 @@ package registry.common.encryption;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 
 /**
- * A sliding window for replay protection. It accepts each sequence number of a sender once, and
- * rejects numbers that are 64 or more behind the highest one.
+ * A sliding window for replay protection. It accepts each sequence number of a sender once, and rejects numbers that
+ * are 64 or more behind the highest one.
  */
 final class ReplayWindow {
     private static final int WIDTH = 64;

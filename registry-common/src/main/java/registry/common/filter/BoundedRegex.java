@@ -7,26 +7,25 @@ import java.util.Deque;
 import java.util.regex.Matcher;
 
 /**
- * A compiler for untrusted regular expressions. RE2/J matches in linear time, but its compiler is
- * unsafe for two kinds of expression. This class rejects both kinds before compiling, and also
- * limits the nesting depth of groups. The unsafe kinds are:
+ * A compiler for untrusted regular expressions. RE2/J matches in linear time, but its compiler is unsafe for two kinds
+ * of expression. This class rejects both kinds before compiling, and also limits the nesting depth of groups. The
+ * unsafe kinds are:
  *
  * <ol>
  *   <li>Nested repetitions multiply the size of the compiled program without limit.
- *   <li>RE2/J 1.8 loops forever when it folds the case of U+1C80 to U+1C88, which are newer than
- *       its Unicode tables.
+ *   <li>RE2/J 1.8 loops forever when it folds the case of U+1C80 to U+1C88, which are newer than its Unicode tables.
  * </ol>
  */
 public final class BoundedRegex {
     /**
-     * The maximum program size, in instructions. The recursion depth of matching grows with the
-     * program size, and 3,900 instructions overflow a 1 MB stack.
+     * The maximum program size, in instructions. The recursion depth of matching grows with the program size, and 3,900
+     * instructions overflow a 1 MB stack.
      */
     static final long MAX_SIZE = 2_000;
 
     /**
-     * The limit for the program size multiplied by the input length. A match at this limit takes a
-     * few tenths of a second.
+     * The limit for the program size multiplied by the input length. A match at this limit takes a few tenths of a
+     * second.
      */
     private static final long MAX_MATCH_STEPS = 20_000_000;
 
@@ -34,14 +33,11 @@ public final class BoundedRegex {
     private static final int FIRST_UNFOLDABLE = 0x1C80;
     private static final int LAST_UNFOLDABLE = 0x1C88;
 
-    private static final java.util.regex.Pattern REPETITION =
-            syntax("\\{([0-9]{1,4})(?:,([0-9]{0,4}))?}");
+    private static final java.util.regex.Pattern REPETITION = syntax("\\{([0-9]{1,4})(?:,([0-9]{0,4}))?}");
     private static final java.util.regex.Pattern FLAGS = syntax("\\(\\?([imsU-]*)([:)])");
     private static final java.util.regex.Pattern QUOTED = syntax("(?s)\\\\Q(.*?)(?:\\\\E|\\z)");
-    private static final java.util.regex.Pattern HEX_ESCAPE =
-            syntax("\\\\x\\{0*([0-9a-fA-F]{1,6})}");
-    private static final java.util.regex.Pattern BYTE_ESCAPE =
-            syntax("\\\\(?:x[0-9a-fA-F]{2}|[0-7]{1,3})");
+    private static final java.util.regex.Pattern HEX_ESCAPE = syntax("\\\\x\\{0*([0-9a-fA-F]{1,6})}");
+    private static final java.util.regex.Pattern BYTE_ESCAPE = syntax("\\\\(?:x[0-9a-fA-F]{2}|[0-7]{1,3})");
     private static final java.util.regex.Pattern NAMED_CLASS =
             syntax("\\[:\\^?[a-z]+:]|\\\\[dDsSwW]|\\\\[pP](?:\\{\\^?\\w*}|\\w)");
 
@@ -53,14 +49,14 @@ public final class BoundedRegex {
     private long size;
 
     /**
-     * The size of the most recent operand, in instructions. A repetition operator at the current
-     * position would apply to this operand.
+     * The size of the most recent operand, in instructions. A repetition operator at the current position would apply
+     * to this operand.
      */
     private long operandSize;
 
     /**
-     * A stack with the estimated size of each enclosing group so far. The current size is pushed at
-     * each opening parenthesis and popped at the matching closing parenthesis.
+     * A stack with the estimated size of each enclosing group so far. The current size is pushed at each opening
+     * parenthesis and popped at the matching closing parenthesis.
      */
     private final Deque<Long> enclosingSizes = new ArrayDeque<>();
 
@@ -86,8 +82,7 @@ public final class BoundedRegex {
             throw new PatternSyntaxException("expression too large", regex);
         }
         if (scanned.foldsCase && scanned.hasUnfoldable) {
-            throw new PatternSyntaxException(
-                    "case-insensitive matching of U+1C80 to U+1C88 is not supported", regex);
+            throw new PatternSyntaxException("case-insensitive matching of U+1C80 to U+1C88 is not supported", regex);
         }
         return Pattern.compile(regex);
     }
@@ -97,10 +92,7 @@ public final class BoundedRegex {
         return MAX_MATCH_STEPS / regex.programSize();
     }
 
-    /**
-     * Returns the estimated number of instructions, or 0 if the expression is too large for {@link
-     * #compile}.
-     */
+    /** Returns the estimated number of instructions, or 0 if the expression is too large for {@link #compile}. */
     static long size(String regex) {
         var scanned = new BoundedRegex(regex);
         return scanned.isTooLarge() ? 0 : scanned.size;
@@ -161,9 +153,9 @@ public final class BoundedRegex {
     }
 
     /**
-     * Reads a literal character and returns its code point. Octal and two-digit hexadecimal escapes
-     * are returned as 0. The callers do not need the real value. They look only for U+1C80 to
-     * U+1C88, and these escapes cannot encode that range.
+     * Reads a literal character and returns its code point. Octal and two-digit hexadecimal escapes are returned as 0.
+     * The callers do not need the real value. They look only for U+1C80 to U+1C88, and these escapes cannot encode that
+     * range.
      */
     private int nextCharacter() {
         if (accept(HEX_ESCAPE)) {
@@ -209,7 +201,8 @@ public final class BoundedRegex {
     }
 
     private boolean accept(java.util.regex.Pattern syntax) {
-        boolean found = token.usePattern(syntax).region(position, regex.length()).lookingAt();
+        boolean found =
+                token.usePattern(syntax).region(position, regex.length()).lookingAt();
         position = found ? token.end() : position;
         return found;
     }

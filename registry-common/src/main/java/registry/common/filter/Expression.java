@@ -13,12 +13,11 @@ sealed interface Expression {
     /**
      * A comparison of a selected field with a value.
      *
-     * @param selector the field names and map keys that lead from the filtered record to the
-     *     selected field; never empty
+     * @param selector the field names and map keys that lead from the filtered record to the selected field; never
+     *     empty
      * @param value the operand, or an empty string if the operator has none
      */
-    record Match(List<String> selector, Operator operator, boolean negated, String value)
-            implements Expression {
+    record Match(List<String> selector, Operator operator, boolean negated, String value) implements Expression {
         String selectorText() {
             return String.join(".", selector);
         }
@@ -32,9 +31,7 @@ sealed interface Expression {
         }
     }
 
-    /**
-     * The operator of a match. {@code contains} is parsed as {@code in} with the operands swapped.
-     */
+    /** The operator of a match. {@code contains} is parsed as {@code in} with the operands swapped. */
     enum Operator {
         EQUAL("Equal"),
         IN("In"),

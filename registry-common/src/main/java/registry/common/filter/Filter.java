@@ -25,8 +25,8 @@ import registry.common.filter.Expression.Operator;
 import registry.common.filter.Expression.Or;
 
 /**
- * A compiler from filter expressions to predicates on records. Selectors are the JSON field names.
- * The behavior follows Consul 1.9.8.
+ * A compiler from filter expressions to predicates on records. Selectors are the JSON field names. The behavior follows
+ * Consul 1.9.8.
  */
 public final class Filter {
     private static final String ERROR_PREFIX = "Failed to create boolean expression evaluator: ";
@@ -37,23 +37,21 @@ public final class Filter {
     private static final long MAX_SEARCH_STEPS = 500_000_000;
 
     /** The fields that filters cannot select. */
-    private static final List<String> HIDDEN_FIELDS =
-            List.of("ContentHash", "CreateIndex", "ModifyIndex");
+    private static final List<String> HIDDEN_FIELDS = List.of("ContentHash", "CreateIndex", "ModifyIndex");
 
-    private static final ClassValue<Map<String, AnnotatedMember>> FIELDS =
-            new ClassValue<>() {
-                @Override
-                protected Map<String, AnnotatedMember> computeValue(Class<?> type) {
-                    var config = Json.mapper().getSerializationConfig();
-                    var members = new HashMap<String, AnnotatedMember>();
-                    config.introspect(config.constructType(type))
-                            .findProperties()
-                            .forEach(member -> members.put(member.getName(), member.getAccessor()));
-                    members.keySet().removeAll(HIDDEN_FIELDS);
-                    members.values().forEach(member -> member.fixAccess(true));
-                    return members;
-                }
-            };
+    private static final ClassValue<Map<String, AnnotatedMember>> FIELDS = new ClassValue<>() {
+        @Override
+        protected Map<String, AnnotatedMember> computeValue(Class<?> type) {
+            var config = Json.mapper().getSerializationConfig();
+            var members = new HashMap<String, AnnotatedMember>();
+            config.introspect(config.constructType(type))
+                    .findProperties()
+                    .forEach(member -> members.put(member.getName(), member.getAccessor()));
+            members.keySet().removeAll(HIDDEN_FIELDS);
+            members.values().forEach(member -> member.fixAccess(true));
+            return members;
+        }
+    };
 
     /** The evaluation time that this filter has left, not counting the current row. */
     private long remainingNanos = EVALUATION_TIMEOUT.toNanos();
@@ -63,9 +61,9 @@ public final class Filter {
     private Filter() {}
 
     /**
-     * Compiles a filter. An empty filter matches every record. The returned predicate is not
-     * thread-safe. It throws {@link ApiException} once its evaluations have taken more than two
-     * seconds in total, or if a single comparison would be too expensive.
+     * Compiles a filter. An empty filter matches every record. The returned predicate is not thread-safe. It throws
+     * {@link ApiException} once its evaluations have taken more than two seconds in total, or if a single comparison
+     * would be too expensive.
      *
      * @throws ApiException if the filter is invalid or selects a field that the records do not have
      */
@@ -109,16 +107,15 @@ public final class Filter {
     private void checkTimeout() {
         if (System.nanoTime() - rowStartNanos > remainingNanos) {
             throw ApiException.badRequest(
-                    "filter evaluation timed out after %d s; simplify the filter",
-                    EVALUATION_TIMEOUT.toSeconds());
+                    "filter evaluation timed out after %d s; simplify the filter", EVALUATION_TIMEOUT.toSeconds());
         }
     }
 
-    private Predicate<Object> test(Expression expression, JavaType type)
-            throws FilterParser.FilterSyntaxException {
+    private Predicate<Object> test(Expression expression, JavaType type) throws FilterParser.FilterSyntaxException {
         return switch (expression) {
             case Or(List<Expression> operands) -> anyReturns(true, operands, type);
-            case And(List<Expression> operands) -> anyReturns(false, operands, type).negate();
+            case And(List<Expression> operands) ->
+                anyReturns(false, operands, type).negate();
             case Not(Expression of) -> test(of, type).negate();
             case Match match -> field(match, 0, type);
         };
@@ -141,16 +138,11 @@ public final class Filter {
         };
     }
 
-    /**
-     * Compiles a match on one field of a record. The field's name is the selector element at index
-     * {@code depth}.
-     */
-    private Predicate<Object> field(Match match, int depth, JavaType record)
-            throws FilterParser.FilterSyntaxException {
-        AnnotatedMember member =
-                depth < match.selector().size()
-                        ? FIELDS.get(record.getRawClass()).get(match.selector().get(depth))
-                        : null;
+    /** Compiles a match on one field of a record. The field's name is the selector element at index {@code depth}. */
+    private Predicate<Object> field(Match match, int depth, JavaType record) throws FilterParser.FilterSyntaxException {
+        AnnotatedMember member = depth < match.selector().size()
+                ? FIELDS.get(record.getRawClass()).get(match.selector().get(depth))
+                : null;
         if (member == null) {
             throw invalidSelector(match);
         }
@@ -163,8 +155,8 @@ public final class Filter {
     }
 
     /**
-     * Compiles a match into a predicate. The predicate tests the value that the first {@code depth}
-     * elements of the match's selector refer to.
+     * Compiles a match into a predicate. The predicate tests the value that the first {@code depth} elements of the
+     * match's selector refer to.
      */
     private Predicate<@Nullable Object> value(Match match, int depth, JavaType type)
             throws FilterParser.FilterSyntaxException {
@@ -204,17 +196,14 @@ public final class Filter {
     }
 
     /**
-     * Compiles a match on a map. If the selector ends at the map, the match applies to its keys.
-     * Otherwise the next element of the selector is a key, and the match applies to that key's
-     * value.
+     * Compiles a match on a map. If the selector ends at the map, the match applies to its keys. Otherwise the next
+     * element of the selector is a key, and the match applies to that key's value.
      */
     private Predicate<@Nullable Object> map(Match match, int depth, JavaType values)
             throws FilterParser.FilterSyntaxException {
         if (depth == match.selector().size()) {
             requireOperator(match, Operator.IN, Operator.IS_EMPTY);
-            return value ->
-                    matchesCollection(
-                            match, value instanceof Map<?, ?> map ? map.keySet() : List.of());
+            return value -> matchesCollection(match, value instanceof Map<?, ?> map ? map.keySet() : List.of());
         }
         String key = match.selector().get(depth);
         Predicate<@Nullable Object> test = value(match, depth + 1, values);
@@ -225,17 +214,16 @@ public final class Filter {
     }
 
     /**
-     * Compiles a match on a collection. If the selector ends at the collection, the match applies
-     * to the collection as a whole. Otherwise the selector names a field of the elements, and the
-     * match succeeds if that field matches in any element.
+     * Compiles a match on a collection. If the selector ends at the collection, the match applies to the collection as
+     * a whole. Otherwise the selector names a field of the elements, and the match succeeds if that field matches in
+     * any element.
      */
     private Predicate<@Nullable Object> collection(Match match, int depth, JavaType elements)
             throws FilterParser.FilterSyntaxException {
         boolean hasStrings = elements.hasRawClass(String.class);
         if (depth == match.selector().size()) {
             requireOperator(match, Operator.IS_EMPTY, hasStrings ? Operator.IN : Operator.IS_EMPTY);
-            return value ->
-                    matchesCollection(match, value instanceof Collection<?> all ? all : List.of());
+            return value -> matchesCollection(match, value instanceof Collection<?> all ? all : List.of());
         }
         if (hasStrings) {
             throw invalidSelector(match);
@@ -245,8 +233,7 @@ public final class Filter {
     }
 
     private static boolean matchesCollection(Match match, Collection<?> all) {
-        boolean found =
-                match.operator() == Operator.IS_EMPTY ? all.isEmpty() : all.contains(match.value());
+        boolean found = match.operator() == Operator.IS_EMPTY ? all.isEmpty() : all.contains(match.value());
         return found != match.negated();
     }
 
@@ -256,10 +243,10 @@ public final class Filter {
         return switch (match.operator()) {
             case EQUAL -> text -> text.equals(value) != negated;
             case IN ->
-                    limited(
-                            match,
-                            value.length() + MAX_SEARCH_STEPS / Math.max(1, value.length()),
-                            text -> text.contains(value) != negated);
+                limited(
+                        match,
+                        value.length() + MAX_SEARCH_STEPS / Math.max(1, value.length()),
+                        text -> text.contains(value) != negated);
             case MATCHES -> {
                 Pattern regex = regex(match);
                 yield limited(
@@ -298,38 +285,28 @@ public final class Filter {
             return Long.decode(match.value());
         } catch (NumberFormatException e) {
             boolean tooLarge = match.value().matches("-?[0-9]+");
-            throw coercionError(
-                    match, "ParseInt", tooLarge ? "value out of range" : "invalid syntax");
+            throw coercionError(match, "ParseInt", tooLarge ? "value out of range" : "invalid syntax");
         }
     }
 
-    private static FilterParser.FilterSyntaxException coercionError(
-            Match match, String function, String reason) {
+    private static FilterParser.FilterSyntaxException coercionError(Match match, String function, String reason) {
         return new FilterParser.FilterSyntaxException(
                 "Failed to coerce value \"%s\" for selector \"%s\": strconv.%s: parsing \"%s\": %s"
-                        .formatted(
-                                match.value(),
-                                match.selectorText(),
-                                function,
-                                match.value(),
-                                reason));
+                        .formatted(match.value(), match.selectorText(), function, match.value(), reason));
     }
 
-    private static void requireOperator(Match match, Operator... allowed)
-            throws FilterParser.FilterSyntaxException {
+    private static void requireOperator(Match match, Operator... allowed) throws FilterParser.FilterSyntaxException {
         if (!List.of(allowed).contains(match.operator())) {
             throw wrongOperator(match);
         }
     }
 
     private static FilterParser.FilterSyntaxException wrongOperator(Match match) {
-        return new FilterParser.FilterSyntaxException(
-                "Invalid match operator \"%s\" for selector \"%s\""
-                        .formatted(match.operatorText(), match.selectorText()));
+        return new FilterParser.FilterSyntaxException("Invalid match operator \"%s\" for selector \"%s\""
+                .formatted(match.operatorText(), match.selectorText()));
     }
 
     private static FilterParser.FilterSyntaxException invalidSelector(Match match) {
-        return new FilterParser.FilterSyntaxException(
-                "Selector \"%s\" is not valid".formatted(match.selectorText()));
+        return new FilterParser.FilterSyntaxException("Selector \"%s\" is not valid".formatted(match.selectorText()));
     }
 }

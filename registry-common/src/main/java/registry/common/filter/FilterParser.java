@@ -11,10 +11,7 @@ import registry.common.filter.Expression.Not;
 import registry.common.filter.Expression.Operator;
 import registry.common.filter.Expression.Or;
 
-/**
- * A single-pass recursive descent parser for filter expressions, with limits on length and nesting
- * depth.
- */
+/** A single-pass recursive descent parser for filter expressions, with limits on length and nesting depth. */
 final class FilterParser {
     static final int MAX_LENGTH = 64 << 10;
 
@@ -35,26 +32,20 @@ final class FilterParser {
         }
     }
 
-    /**
-     * The token syntax: a name, a number, a raw string in backticks, a quoted string with escapes,
-     * or a symbol.
-     */
-    private static final Pattern TOKEN =
-            Pattern.compile(
-                    "(?<name>[a-zA-Z][a-zA-Z0-9_]*)"
-                            + "|(?<number>-?(?:0|[1-9][0-9]*)(?:\\.[0-9]+)?(?=\\z|[) \\t\\r\\n]))"
-                            + "|`(?<raw>[^`]*)`"
-                            + "|\"(?<text>(?:[^\"\\\\]++|\\\\[ntr\"\\\\])*+)\""
-                            + "|==|!=|[().\\[\\]]");
+    /** The token syntax: a name, a number, a raw string in backticks, a quoted string with escapes, or a symbol. */
+    private static final Pattern TOKEN = Pattern.compile("(?<name>[a-zA-Z][a-zA-Z0-9_]*)"
+            + "|(?<number>-?(?:0|[1-9][0-9]*)(?:\\.[0-9]+)?(?=\\z|[) \\t\\r\\n]))"
+            + "|`(?<raw>[^`]*)`"
+            + "|\"(?<text>(?:[^\"\\\\]++|\\\\[ntr\"\\\\])*+)\""
+            + "|==|!=|[().\\[\\]]");
 
     private static final Pattern WHITESPACE = Pattern.compile("[ \\t\\r\\n]*");
 
     /**
-     * The tokens that identify a preceding {@code not} as a field name. Before any other token,
-     * {@code not} is parsed as a negation.
+     * The tokens that identify a preceding {@code not} as a field name. Before any other token, {@code not} is parsed
+     * as a negation.
      */
-    private static final Set<String> AFTER_SELECTOR =
-            Set.of("==", "!=", "in", "is", "contains", "matches", ".", "[");
+    private static final Set<String> AFTER_SELECTOR = Set.of("==", "!=", "in", "is", "contains", "matches", ".", "[");
 
     private enum Type {
         NAME,
@@ -69,9 +60,7 @@ final class FilterParser {
      * @param offset the position in the filter at which the token starts
      */
     private record Token(Type type, String text, int offset) {
-        /**
-         * Returns whether this token is the given keyword or symbol. A quoted string never matches.
-         */
+        /** Returns whether this token is the given keyword or symbol. A quoted string never matches. */
         boolean is(String word) {
             return text.equals(word) && type != Type.VALUE;
         }
@@ -89,8 +78,7 @@ final class FilterParser {
     static Expression parse(String text) throws FilterSyntaxException {
         if (text.length() > MAX_LENGTH) {
             throw new FilterSyntaxException(
-                    "expression is too long (%d > %d characters)"
-                            .formatted(text.length(), MAX_LENGTH));
+                    "expression is too long (%d > %d characters)".formatted(text.length(), MAX_LENGTH));
         }
         var parser = new FilterParser(tokens(text));
         Expression expression = parser.or();
@@ -105,8 +93,7 @@ final class FilterParser {
         Matcher whitespace = WHITESPACE.matcher(text);
         Matcher token = TOKEN.matcher(text);
         int offset = 0;
-        while (whitespace.region(offset, text.length()).lookingAt()
-                && whitespace.end() < text.length()) {
+        while (whitespace.region(offset, text.length()).lookingAt() && whitespace.end() < text.length()) {
             offset = whitespace.end();
             if (!token.region(offset, text.length()).lookingAt()) {
                 throw new FilterSyntaxException(
@@ -145,15 +132,13 @@ final class FilterParser {
     }
 
     private Expression unary() throws FilterSyntaxException {
-        boolean not =
-                peek().is("not") && AFTER_SELECTOR.stream().noneMatch(tokens.get(next + 1)::is);
+        boolean not = peek().is("not") && AFTER_SELECTOR.stream().noneMatch(tokens.get(next + 1)::is);
         if (!not && !peek().is("(")) {
             return match();
         }
         next++;
         if (++depth > MAX_DEPTH) {
-            throw new FilterSyntaxException(
-                    "expression is nested more than " + MAX_DEPTH + " levels deep");
+            throw new FilterSyntaxException("expression is nested more than " + MAX_DEPTH + " levels deep");
         }
         Expression inner = not ? new Not(unary()) : or();
         depth--;
@@ -191,10 +176,7 @@ final class FilterParser {
         return new Match(selector(), Operator.IN, negated, value);
     }
 
-    /**
-     * Parses a selector, whose names are separated by dots or written as quoted strings in
-     * brackets.
-     */
+    /** Parses a selector, whose names are separated by dots or written as quoted strings in brackets. */
     private List<String> selector() throws FilterSyntaxException {
         var names = new ArrayList<String>();
         do {
@@ -208,19 +190,16 @@ final class FilterParser {
     }
 
     private String value() throws FilterSyntaxException {
-        return peek().type() == Type.NAME
-                ? String.join(".", selector())
-                : take(Type.VALUE, "a value");
+        return peek().type() == Type.NAME ? String.join(".", selector()) : take(Type.VALUE, "a value");
     }
 
     private String regex() throws FilterSyntaxException {
         String regex = value();
         regexSize += BoundedRegex.size(regex);
         if (regexSize > MAX_REGEX_SIZE) {
-            throw new FilterSyntaxException(
-                    ("regular expressions are too large: their combined compiled size exceeds "
-                                    + "%d instructions; shorten them or reduce repetition counts")
-                            .formatted(MAX_REGEX_SIZE));
+            throw new FilterSyntaxException(("regular expressions are too large: their combined compiled size exceeds "
+                            + "%d instructions; shorten them or reduce repetition counts")
+                    .formatted(MAX_REGEX_SIZE));
         }
         return regex;
     }
@@ -249,13 +228,10 @@ final class FilterParser {
     }
 
     private FilterSyntaxException expected(String description) {
-        return new FilterSyntaxException(
-                "character %d: expected %s, found %s"
-                        .formatted(
-                                peek().offset() + 1,
-                                description,
-                                peek().type() == Type.END
-                                        ? "end of input"
-                                        : '"' + peek().text() + '"'));
+        return new FilterSyntaxException("character %d: expected %s, found %s"
+                .formatted(
+                        peek().offset() + 1,
+                        description,
+                        peek().type() == Type.END ? "end of input" : '"' + peek().text() + '"'));
     }
 }

@@ -5,12 +5,12 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The private directory through which {@code registry test-cluster} controls one of its agents. An
- * agent without such a directory has no {@link DropList} and accepts no test commands.
+ * The private directory through which {@code registry test-cluster} controls one of its agents. An agent without such a
+ * directory has no {@link DropList} and accepts no test commands.
  *
- * <p>The directory is passed in an environment variable, together with the process ID of {@code
- * test-cluster}. The variable counts only in a direct child of that process, so it has no effect on
- * an agent that has merely inherited or copied it.
+ * <p>The directory is passed in an environment variable, together with the process ID of {@code test-cluster}. The
+ * variable counts only in a direct child of that process, so it has no effect on an agent that has merely inherited or
+ * copied it.
  */
 public final class AgentDirectory {
     /** The name of the environment variable, whose value is {@code PID:PATH}. */

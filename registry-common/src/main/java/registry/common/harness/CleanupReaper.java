@@ -10,18 +10,16 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A helper process that runs the registered cleanup commands in reverse order when this JVM exits.
- * The commands also run if the JVM is killed. Tests use it to clean up processes, mounts and
- * network namespaces after an aborted run. This class is thread-safe.
+ * A helper process that runs the registered cleanup commands in reverse order when this JVM exits. The commands also
+ * run if the JVM is killed. Tests use it to clean up processes, mounts and network namespaces after an aborted run.
+ * This class is thread-safe.
  */
 public final class CleanupReaper {
     /**
-     * The reaper's script. It reads commands from standard input, which is closed when this JVM
-     * exits. It then runs them in reverse order. To survive Ctrl-C, the script runs in a separate
-     * session and ignores termination signals.
+     * The reaper's script. It reads commands from standard input, which is closed when this JVM exits. It then runs
+     * them in reverse order. To survive Ctrl-C, the script runs in a separate session and ignores termination signals.
      */
-    private static final String SCRIPT =
-            """
+    private static final String SCRIPT = """
             trap '' INT TERM HUP
             PATH=/usr/sbin:/sbin:/usr/bin:/bin:$PATH
             todo=$(tac)
@@ -33,8 +31,8 @@ public final class CleanupReaper {
     private CleanupReaper() {}
 
     /**
-     * Registers a one-line shell command to run on exit. The command runs even if the resource has
-     * already been released, so it must be idempotent.
+     * Registers a one-line shell command to run on exit. The command runs even if the resource has already been
+     * released, so it must be idempotent.
      */
     public static synchronized void runOnExit(String line) {
         if (line.contains("\n")) {
@@ -42,11 +40,10 @@ public final class CleanupReaper {
         }
         try {
             if (reaper == null) {
-                reaper =
-                        new ProcessBuilder("setsid", "sh", "-c", SCRIPT)
-                                .redirectOutput(Redirect.DISCARD)
-                                .redirectError(Redirect.DISCARD)
-                                .start();
+                reaper = new ProcessBuilder("setsid", "sh", "-c", SCRIPT)
+                        .redirectOutput(Redirect.DISCARD)
+                        .redirectError(Redirect.DISCARD)
+                        .start();
             }
             reaper.getOutputStream().write((line + "\n").getBytes(UTF_8));
             reaper.getOutputStream().flush();
@@ -64,35 +61,29 @@ public final class CleanupReaper {
         }
     }
 
-    /**
-     * Runs the registered commands and exits with status 0. Other threads cannot register commands
-     * in between.
-     */
+    /** Runs the registered commands and exits with status 0. Other threads cannot register commands in between. */
     public static synchronized void runNowAndExit() throws IOException, InterruptedException {
         runNow();
         System.exit(0);
     }
 
     /**
-     * Kills all processes that have an environment variable when this JVM exits. This includes
-     * descendants that have inherited the variable.
+     * Kills all processes that have an environment variable when this JVM exits. This includes descendants that have
+     * inherited the variable.
      */
     public static void killAllOnExit(String variable, String value) {
-        runOnExit(
-                ("while pids=$(grep -Fxzls %s /proc/[0-9]*/environ | cut -d / -f 3) && [ \"$pids\" ]; "
-                                + "do kill -9 $pids; sleep 0.02; done")
-                        .formatted(quote(variable + "=" + value)));
+        runOnExit(("while pids=$(grep -Fxzls %s /proc/[0-9]*/environ | cut -d / -f 3) && [ \"$pids\" ]; "
+                        + "do kill -9 $pids; sleep 0.02; done")
+                .formatted(quote(variable + "=" + value)));
     }
 
     /** Kills the process when this JVM exits, unless another process has reused the PID. */
     public static void killOnExit(Process process) {
-        runOnExit(
-                "[ \"$(%s)\" = %s ] && kill -9 %d"
-                        .formatted(
-                                "sed 's/.*) //' /proc/%d/stat | cut -d' ' -f20"
-                                        .formatted(process.pid()),
-                                startTime(process.pid()),
-                                process.pid()));
+        runOnExit("[ \"$(%s)\" = %s ] && kill -9 %d"
+                .formatted(
+                        "sed 's/.*) //' /proc/%d/stat | cut -d' ' -f20".formatted(process.pid()),
+                        startTime(process.pid()),
+                        process.pid()));
     }
 
     /** Deletes the file or directory when this JVM exits. The path must be unique to this JVM. */
@@ -104,10 +95,7 @@ public final class CleanupReaper {
         return "'" + word.replace("'", "'\\''") + "'";
     }
 
-    /**
-     * Returns the start time of a process in clock ticks since boot, or {@code "-"} if the process
-     * has exited.
-     */
+    /** Returns the start time of a process in clock ticks since boot, or {@code "-"} if the process has exited. */
     public static String startTime(long pid) {
         try {
             String stat = Files.readString(Path.of("/proc/" + pid + "/stat"));

@@ -17,12 +17,12 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The ports that an agent of {@code registry test-cluster} cannot reach because of a simulated
- * partition. All agents of such a cluster share one IP address, so a port identifies a peer.
+ * The ports that an agent of {@code registry test-cluster} cannot reach because of a simulated partition. All agents of
+ * such a cluster share one IP address, so a port identifies a peer.
  *
- * <p>The list consists of one empty file per port in the {@link AgentDirectory}. A change therefore
- * takes effect immediately, even in an agent that is frozen or starting. Each agent drops only the
- * traffic that it initiates, so a partition needs entries on both sides.
+ * <p>The list consists of one empty file per port in the {@link AgentDirectory}. A change therefore takes effect
+ * immediately, even in an agent that is frozen or starting. Each agent drops only the traffic that it initiates, so a
+ * partition needs entries on both sides.
  */
 public final class DropList {
     private static final int POLL_INTERVAL_MILLIS = 10;
@@ -69,8 +69,8 @@ public final class DropList {
     }
 
     /**
-     * A socket that behaves like TCP in a partition while the remote port is listed. Connecting
-     * times out, and data in either direction is delayed until the partition heals.
+     * A socket that behaves like TCP in a partition while the remote port is listed. Connecting times out, and data in
+     * either direction is delayed until the partition heals.
      */
     private final class PartitionableSocket extends Socket {
         @Override

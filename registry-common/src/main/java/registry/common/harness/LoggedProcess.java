@@ -14,9 +14,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A child process that can be signaled and started again. The output of all runs is appended to one
- * log file. The process is killed when this JVM exits. Only one thread may call {@link #start} at a
- * time, and the other methods are thread-safe.
+ * A child process that can be signaled and started again. The output of all runs is appended to one log file. The
+ * process is killed when this JVM exits. Only one thread may call {@link #start} at a time, and the other methods are
+ * thread-safe.
  */
 public final class LoggedProcess {
     private static final Duration FREEZE_TIMEOUT = Duration.ofSeconds(20);
@@ -39,10 +39,9 @@ public final class LoggedProcess {
         if (isAlive()) {
             throw new IllegalStateException("process " + current().pid() + " is already running");
         }
-        Process started =
-                command.redirectErrorStream(true)
-                        .redirectOutput(Redirect.appendTo(log.toFile()))
-                        .start();
+        Process started = command.redirectErrorStream(true)
+                .redirectOutput(Redirect.appendTo(log.toFile()))
+                .start();
         process = started;
         CleanupReaper.killOnExit(started);
         return started;
@@ -76,8 +75,8 @@ public final class LoggedProcess {
     }
 
     /**
-     * Sends a signal by name, such as {@code HUP}. For {@code STOP}, blocks until all threads have
-     * stopped. The kernel stops them one by one, so some may still run when kill(2) returns.
+     * Sends a signal by name, such as {@code HUP}. For {@code STOP}, blocks until all threads have stopped. The kernel
+     * stops them one by one, so some may still run when kill(2) returns.
      *
      * @throws IOException if the process is not running
      */

@@ -18,39 +18,35 @@ import registry.common.hcl.HclValue.Literal;
 import registry.common.hcl.HclValue.Sequence;
 
 /**
- * Parses HCL version 1 (github.com/hashicorp/hcl). Interpolations such as {@code ${…}} are not
- * evaluated.
+ * Parses HCL version 1 (github.com/hashicorp/hcl). Interpolations such as {@code ${…}} are not evaluated.
  *
- * <p>A document that starts with an opening brace is in HCL's dialect of JSON, which allows
- * repeated names and trailing commas, and has the escape sequences of Go.
+ * <p>A document that starts with an opening brace is in HCL's dialect of JSON, which allows repeated names and trailing
+ * commas, and has the escape sequences of Go.
  *
- * <p>ACL rules rely on this parser: a document that both this parser and Consul accept must have
- * the same items in both.
+ * <p>ACL rules rely on this parser: a document that both this parser and Consul accept must have the same items in
+ * both.
  */
 public final class HclParser {
     /** The maximum nesting depth, which prevents a stack overflow. */
     private static final int MAX_DEPTH = 64;
 
     /**
-     * The maximum number of characters in a number. The limit is needed because the time to parse a
-     * number grows quadratically with its length.
+     * The maximum number of characters in a number. The limit is needed because the time to parse a number grows
+     * quadratically with its length.
      */
     private static final int MAX_DIGITS = 400;
 
     private static final int END = -1;
     private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
-    private static final Pattern WHITESPACE =
-            Pattern.compile("(?:[ \\t\\r\\n]++|(?:#|//)[^\\n]*+|/\\*(?s:.*?)\\*/)*+");
+    private static final Pattern WHITESPACE = Pattern.compile("(?:[ \\t\\r\\n]++|(?:#|//)[^\\n]*+|/\\*(?s:.*?)\\*/)*+");
 
     private static final Pattern JSON_WHITESPACE = Pattern.compile("[ \\t\\r\\n]*+");
     private static final Pattern JSON_START = Pattern.compile("\ufeff?[ \\t\\r\\n]*+\\{");
 
     /** An identifier or a number. */
-    private static final Pattern WORD =
-            Pattern.compile("[\\p{L}_][\\p{L}\\p{Nd}_.-]*+|[0-9-][\\p{L}\\p{Nd}_.+-]*+");
+    private static final Pattern WORD = Pattern.compile("[\\p{L}_][\\p{L}\\p{Nd}_.-]*+|[0-9-][\\p{L}\\p{Nd}_.+-]*+");
 
-    private static final Pattern HEREDOC =
-            Pattern.compile("<<(-?)([\\p{L}\\p{Nd}_]+)[ \\t\\r]*\\n");
+    private static final Pattern HEREDOC = Pattern.compile("<<(-?)([\\p{L}\\p{Nd}_]+)[ \\t\\r]*\\n");
 
     private final String source;
     private final boolean isJson;
@@ -65,8 +61,8 @@ public final class HclParser {
     }
 
     /**
-     * A syntax error and its position. Lines and columns start at 1. The message quotes no word or
-     * string, because it may be a secret.
+     * A syntax error and its position. Lines and columns start at 1. The message quotes no word or string, because it
+     * may be a secret.
      */
     public static final class SyntaxException extends Exception {
         private final int line;
@@ -200,9 +196,7 @@ public final class HclParser {
                 }
                 throw word.isEmpty()
                         ? unexpected("a value", /* suggestQuotes= */ true)
-                        : syntaxError(
-                                start,
-                                "found a word, expected a value; strings must be in double quotes");
+                        : syntaxError(start, "found a word, expected a value; strings must be in double quotes");
             }
         };
     }
@@ -231,9 +225,7 @@ public final class HclParser {
 
     private static JsonNode integer(BigInteger magnitude, boolean negative) {
         BigInteger value = negative ? magnitude.negate() : magnitude;
-        return value.bitLength() < Long.SIZE
-                ? NODES.numberNode(value.longValueExact())
-                : NODES.numberNode(value);
+        return value.bitLength() < Long.SIZE ? NODES.numberNode(value.longValueExact()) : NODES.numberNode(value);
     }
 
     private Block object() throws SyntaxException {
@@ -289,10 +281,7 @@ public final class HclParser {
         return found;
     }
 
-    /**
-     * Consumes and returns the input that matches the pattern, or returns an empty string if there
-     * is no match.
-     */
+    /** Consumes and returns the input that matches the pattern, or returns an empty string if there is no match. */
     private String take(Pattern pattern) {
         if (!matcher.usePattern(pattern).region(position, source.length()).lookingAt()) {
             return "";
@@ -328,8 +317,8 @@ public final class HclParser {
     }
 
     /**
-     * Parses consecutive escape sequences. As in Go, a hexadecimal or octal sequence is one byte,
-     * so a character can take several.
+     * Parses consecutive escape sequences. As in Go, a hexadecimal or octal sequence is one byte, so a character can
+     * take several.
      */
     private String escapeSequences() throws SyntaxException {
         int start = position;
@@ -354,8 +343,7 @@ public final class HclParser {
         return switch (c) {
             case 'x' -> new byte[] {(byte) codePoint(start, 2, 16)};
             case 'u', 'U' ->
-                    Character.toString(codePoint(start, c == 'u' ? 4 : 8, 16))
-                            .getBytes(StandardCharsets.UTF_8);
+                Character.toString(codePoint(start, c == 'u' ? 4 : 8, 16)).getBytes(StandardCharsets.UTF_8);
             case '0', '1', '2', '3' -> {
                 position--;
                 yield new byte[] {(byte) codePoint(start, 3, 8)};
@@ -372,10 +360,7 @@ public final class HclParser {
     private int codePoint(int start, int length, int radix) throws SyntaxException {
         long value = 0;
         for (int i = 0; i < length; i++) {
-            int digit =
-                    position < source.length()
-                            ? Character.digit(source.charAt(position++), radix)
-                            : -1;
+            int digit = position < source.length() ? Character.digit(source.charAt(position++), radix) : -1;
             if (digit < 0) {
                 throw syntaxError(start, "escape sequence has too few digits");
             }
@@ -389,9 +374,8 @@ public final class HclParser {
     }
 
     /**
-     * Parses a heredoc such as {@code <<END}. With {@code <<-END}, the indentation of the end
-     * marker is removed from each line, provided that every non-empty line starts with that
-     * indentation.
+     * Parses a heredoc such as {@code <<END}. With {@code <<-END}, the indentation of the end marker is removed from
+     * each line, provided that every non-empty line starts with that indentation.
      */
     private String heredoc() throws SyntaxException {
         int start = position;
@@ -410,9 +394,7 @@ public final class HclParser {
         String content = source.substring(position, end.start());
         position = end.end();
         String indent = end.group(1);
-        return indented
-                        && content.lines()
-                                .allMatch(line -> line.isEmpty() || line.startsWith(indent))
+        return indented && content.lines().allMatch(line -> line.isEmpty() || line.startsWith(indent))
                 ? content.replaceAll("(?md)^" + indent, "")
                 : content;
     }
@@ -422,8 +404,7 @@ public final class HclParser {
         return unexpected(expected, /* suggestQuotes= */ peek() == '\'');
     }
 
-    private SyntaxException unexpected(String expected, boolean suggestQuotes)
-            throws SyntaxException {
+    private SyntaxException unexpected(String expected, boolean suggestQuotes) throws SyntaxException {
         int first = peek();
         int start = position;
         String word = take(WORD);

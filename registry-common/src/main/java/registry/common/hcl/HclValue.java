@@ -29,14 +29,13 @@ public sealed interface HclValue {
     }
 
     /**
-     * A document or the content of a pair of braces. Each label adds a level, so {@code key "a" { …
-     * }} is the same as {@code key { "a" { … } }}.
+     * A document or the content of a pair of braces. Each label adds a level, so {@code key "a" { … }} is the same as
+     * {@code key { "a" { … } }}.
      */
     record Block(List<Item> items) implements HclValue {
         /**
-         * Returns the block as a JSON object. As in Consul's configuration, blocks and lists with
-         * the same name are concatenated to one array. For other repeated names, the last value
-         * wins.
+         * Returns the block as a JSON object. As in Consul's configuration, blocks and lists with the same name are
+         * concatenated to one array. For other repeated names, the last value wins.
          */
         @Override
         public ObjectNode toJson() {
@@ -45,8 +44,7 @@ public sealed interface HclValue {
                 JsonNode before = object.path(item.name());
                 JsonNode value = item.value().toJson();
                 boolean concatenates = before.isContainerNode() && value.isContainerNode();
-                object.set(
-                        item.name(), concatenates ? asArray(before).addAll(asArray(value)) : value);
+                object.set(item.name(), concatenates ? asArray(before).addAll(asArray(value)) : value);
             }
             return object;
         }

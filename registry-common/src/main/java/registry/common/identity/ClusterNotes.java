@@ -4,8 +4,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The facts about a cluster that its servers need even without a leader. Each server stores them
- * outside the Raft log, and copies them from the {@link ServerStatus} of the others.
+ * The facts about a cluster that its servers need even without a leader. Each server stores them outside the Raft log,
+ * and copies them from the {@link ServerStatus} of the others.
  *
  * @param createdMillis when the cluster first had a leader, in epoch milliseconds, or 0 if unknown
  * @param servers the other servers of the cluster, including a few former ones
@@ -19,8 +19,7 @@ public record ClusterNotes(
         List<Recovery> ancestry,
         List<Recovery> claims,
         List<Recovery> dismissed) {
-    public static final ClusterNotes NONE =
-            new ClusterNotes(0, List.of(), List.of(), List.of(), List.of());
+    public static final ClusterNotes NONE = new ClusterNotes(0, List.of(), List.of(), List.of(), List.of());
 
     /**
      * An installation of a server.
@@ -40,6 +39,8 @@ public record ClusterNotes(
 
     /** Returns the recovery by which this cluster, or one of its ancestors, replaced a cluster. */
     public Optional<Recovery> recoveryFrom(String clusterId) {
-        return ancestry.stream().filter(each -> each.oldClusterId().equals(clusterId)).findFirst();
+        return ancestry.stream()
+                .filter(each -> each.oldClusterId().equals(clusterId))
+                .findFirst();
     }
 }

@@ -19,19 +19,19 @@ import registry.common.identity.ServerStatus.Phase;
  * The rules that decide which cluster a client agent belongs to.
  *
  * <ol>
- *   <li>An agent without a cluster selects the cluster at its join addresses. If it finds none
- *       there and only one cluster is visible, it selects that one.
- *   <li>An agent whose join addresses have changed keeps its cluster if that is at one of them.
- *       Otherwise it moves to the cluster at the new addresses after {@link #DISCOVERY_TIMEOUT}.
- *   <li>Any other agent stays with its servers until they have been silent for {@link
- *       #SILENCE_TIMEOUT}, or until a recovery has suspended all that respond. It then moves to the
- *       cluster that was recovered from its own, or else to the cluster at its join addresses.
- *   <li>Only rule 2 moves an agent to a cluster that a recovery has replaced, unless that cluster
- *       has dismissed the recovery.
+ *   <li>An agent without a cluster selects the cluster at its join addresses. If it finds none there and only one
+ *       cluster is visible, it selects that one.
+ *   <li>An agent whose join addresses have changed keeps its cluster if that is at one of them. Otherwise it moves to
+ *       the cluster at the new addresses after {@link #DISCOVERY_TIMEOUT}.
+ *   <li>Any other agent stays with its servers until they have been silent for {@link #SILENCE_TIMEOUT}, or until a
+ *       recovery has suspended all that respond. It then moves to the cluster that was recovered from its own, or else
+ *       to the cluster at its join addresses.
+ *   <li>Only rule 2 moves an agent to a cluster that a recovery has replaced, unless that cluster has dismissed the
+ *       recovery.
  * </ol>
  *
- * <p>This class does no I/O and does not read the clock. All timestamps are {@link System#nanoTime}
- * values. It is not thread-safe.
+ * <p>This class does no I/O and does not read the clock. All timestamps are {@link System#nanoTime} values. It is not
+ * thread-safe.
  */
 public final class ClusterSelector {
     public static final Duration SILENCE_TIMEOUT = Duration.ofSeconds(15);
@@ -50,10 +50,7 @@ public final class ClusterSelector {
      * @param dismissed see {@link ClusterNotes#dismissed}
      */
     public record Selection(
-            String clusterId,
-            List<String> joinAddresses,
-            List<Recovery> ancestry,
-            List<Recovery> dismissed) {
+            String clusterId, List<String> joinAddresses, List<Recovery> ancestry, List<Recovery> dismissed) {
         public static final Selection NONE = new Selection("", List.of(), List.of(), List.of());
     }
 
@@ -62,8 +59,8 @@ public final class ClusterSelector {
      *
      * @param joinAddresses see {@link MembershipView#joinAddresses}
      * @param joinTargets see {@link MembershipView#joinTargets}
-     * @param responses the statuses of the reachable servers. The servers are not polled while
-     *     {@link #isSettled} returns true.
+     * @param responses the statuses of the reachable servers. The servers are not polled while {@link #isSettled}
+     *     returns true.
      */
     public record View(
             List<MembershipView.Peer> members,
@@ -105,9 +102,8 @@ public final class ClusterSelector {
     }
 
     /**
-     * Restarts the {@link #DISCOVERY_TIMEOUT}, because some join addresses are not known yet. Until
-     * it has passed, the agent concludes neither that a cluster is the only one nor that its
-     * servers are silent.
+     * Restarts the {@link #DISCOVERY_TIMEOUT}, because some join addresses are not known yet. Until it has passed, the
+     * agent concludes neither that a cluster is the only one nor that its servers are silent.
      */
     public void postponeDiscovery(long now) {
         isPostponed = true;
@@ -126,8 +122,7 @@ public final class ClusterSelector {
 
     /** Returns whether the join addresses have changed, and rule 2 has not confirmed a cluster. */
     public boolean hasNewJoinAddresses() {
-        return !joinAddresses.isEmpty()
-                && !Set.copyOf(joinAddresses).equals(Set.copyOf(selection.joinAddresses()));
+        return !joinAddresses.isEmpty() && !Set.copyOf(joinAddresses).equals(Set.copyOf(selection.joinAddresses()));
     }
 
     /** Applies the rules in the class comment. */
@@ -147,24 +142,21 @@ public final class ClusterSelector {
                     .ifPresent(server -> select(server, "", now));
             return;
         }
-        List<ServerStatus> own =
-                view.responses().stream().filter(server -> server.isMemberOf(current)).toList();
+        List<ServerStatus> own = view.responses().stream()
+                .filter(server -> server.isMemberOf(current))
+                .toList();
         own.forEach(server -> remember(server.notes()));
         if (own.stream().anyMatch(ServerStatus::isServing)) {
             lastResponseNanos = now;
         }
         if (hasNewJoinAddresses() && clustersOfJoinTargets(view).contains(current)) {
-            selection =
-                    new Selection(
-                            current, joinAddresses, selection.ancestry(), selection.dismissed());
+            selection = new Selection(current, joinAddresses, selection.ancestry(), selection.dismissed());
         } else if (hasNewJoinAddresses() && isDiscoveryOver) {
-            atJoinAddresses(view, serving)
-                    .ifPresent(server -> select(server, "the join addresses have changed", now));
+            atJoinAddresses(view, serving).ifPresent(server -> select(server, "the join addresses have changed", now));
         }
         isUndecided &= hasNewJoinAddresses() && !isDiscoveryOver;
 
-        boolean isSuspended =
-                !own.isEmpty() && own.stream().allMatch(each -> each.phase() == Phase.SUSPENDED);
+        boolean isSuspended = !own.isEmpty() && own.stream().allMatch(each -> each.phase() == Phase.SUSPENDED);
         boolean isSilent = !isPostponed && now - lastResponseNanos >= SILENCE_TIMEOUT.toNanos();
         if (selection.clusterId().equals(current) && (isSuspended || isSilent)) {
             moveOn(view, serving.stream().filter(server -> !isReplaced(server)).toList(), now);
@@ -172,7 +164,8 @@ public final class ClusterSelector {
     }
 
     private void moveOn(View view, List<ServerStatus> candidates, long now) {
-        List<ServerStatus> successors = candidates.stream().filter(this::isSuccessor).toList();
+        List<ServerStatus> successors =
+                candidates.stream().filter(this::isSuccessor).toList();
         Optional<ServerStatus> successor =
                 atJoinAddresses(view, successors).or(() -> successors.stream().findFirst());
         if (successor.isPresent()) {
@@ -196,18 +189,16 @@ public final class ClusterSelector {
 
     private static boolean replaces(List<Recovery> ancestry, ServerStatus server) {
         return ancestry.stream()
-                .anyMatch(recovery ->
-                        recovery.oldClusterId().equals(server.clusterId())
-                                && !server.notes().dismissed().contains(recovery));
+                .anyMatch(recovery -> recovery.oldClusterId().equals(server.clusterId())
+                        && !server.notes().dismissed().contains(recovery));
     }
 
     private void remember(ClusterNotes notes) {
-        selection =
-                new Selection(
-                        selection.clusterId(),
-                        selection.joinAddresses(),
-                        union(selection.ancestry(), notes.ancestry()),
-                        union(selection.dismissed(), notes.dismissed()));
+        selection = new Selection(
+                selection.clusterId(),
+                selection.joinAddresses(),
+                union(selection.ancestry(), notes.ancestry()),
+                union(selection.dismissed(), notes.dismissed()));
     }
 
     private static List<Recovery> union(List<Recovery> first, List<Recovery> second) {
@@ -240,8 +231,7 @@ public final class ClusterSelector {
             }
         }
         for (ServerStatus response : view.responses()) {
-            clusters.put(
-                    response.server().nodeId(), response.isServing() ? response.clusterId() : "");
+            clusters.put(response.server().nodeId(), response.isServing() ? response.clusterId() : "");
         }
         clusters.values().removeIf(String::isEmpty);
         return clusters;
@@ -256,12 +246,11 @@ public final class ClusterSelector {
     }
 
     /**
-     * Returns a candidate from the cluster with the most nodes at the join addresses. If several
-     * clusters tie, the one with the most servers wins. Clusters without a live server, and those
-     * whose responding servers are not candidates, are left out.
+     * Returns a candidate from the cluster with the most nodes at the join addresses. If several clusters tie, the one
+     * with the most servers wins. Clusters without a live server, and those whose responding servers are not
+     * candidates, are left out.
      */
-    private static Optional<ServerStatus> atJoinAddresses(
-            View view, List<ServerStatus> candidates) {
+    private static Optional<ServerStatus> atJoinAddresses(View view, List<ServerStatus> candidates) {
         List<String> ofTargets = clustersOfJoinTargets(view);
         Collection<String> ofServers = clusterOfNodes(view, true).values();
         Set<String> clusters = new TreeSet<>(ofTargets);
@@ -282,19 +271,17 @@ public final class ClusterSelector {
         return serverOfOnly(Set.copyOf(clusterOfNodes(view, true).values()), serving);
     }
 
-    private static Optional<ServerStatus> serverOfOnly(
-            Set<String> clusters, List<ServerStatus> servers) {
+    private static Optional<ServerStatus> serverOfOnly(Set<String> clusters, List<ServerStatus> servers) {
         return servers.stream()
                 .filter(server -> clusters.equals(Set.of(server.clusterId())))
                 .findFirst();
     }
 
     private static void retainMostFrequent(Set<String> candidates, Collection<String> occurrences) {
-        int maxFrequency =
-                candidates.stream()
-                        .mapToInt(id -> Collections.frequency(occurrences, id))
-                        .max()
-                        .orElse(0);
+        int maxFrequency = candidates.stream()
+                .mapToInt(id -> Collections.frequency(occurrences, id))
+                .max()
+                .orElse(0);
         candidates.removeIf(id -> Collections.frequency(occurrences, id) < maxFrequency);
     }
 }

@@ -9,38 +9,29 @@ import registry.api.Node;
 /** A view of the gossip members for code that does not depend on the gossip implementation. */
 public interface MembershipView {
     /**
-     * The prefix of the metadata keys that report why the catalog rejected a service. The service
-     * ID follows the prefix.
+     * The prefix of the metadata keys that report why the catalog rejected a service. The service ID follows the
+     * prefix.
      */
     String REJECTED_SERVICE_PREFIX = "refused:";
 
     /** The prefix of the metadata keys that carry operator warnings about a member's host. */
     String WARNING = "warning:";
 
-    /**
-     * The metadata key of the warning that a server publishes while a write to its disk is stalled.
-     */
+    /** The metadata key of the warning that a server publishes while a write to its disk is stalled. */
     String DISK_STALLED = WARNING + "disk_stalled";
 
-    /**
-     * The metadata key of the warning that a server publishes while its scheduled snapshots fail.
-     */
+    /** The metadata key of the warning that a server publishes while its scheduled snapshots fail. */
     String SNAPSHOTS_FAILING = WARNING + "snapshots";
 
-    /**
-     * The metadata key for the time of a server's last successful scheduled snapshot, in ISO 8601.
-     */
+    /** The metadata key for the time of a server's last successful scheduled snapshot, in ISO 8601. */
     String LAST_SNAPSHOT = "last_snapshot";
 
-    /**
-     * The metadata key that marks a failed member whose agent has stopped but whose host is still
-     * reachable.
-     */
+    /** The metadata key that marks a failed member whose agent has stopped but whose host is still reachable. */
     String AGENT_STOPPED = "ended";
 
     /**
-     * The metadata key for the ID of a member's cluster. The value is absent or empty until the
-     * member has joined a cluster.
+     * The metadata key for the ID of a member's cluster. The value is absent or empty until the member has joined a
+     * cluster.
      */
     String CLUSTER_ID = "cluster_id";
 
@@ -48,21 +39,21 @@ public interface MembershipView {
     String NODE_TOKEN = "node_token";
 
     /**
-     * The metadata key for the {@code ModifyIndex} of a member's catalog node when the member last
-     * read it. The value is 0 unless that read showed the member as the node's owner in its current
-     * cluster. It can be forged, so it only decides name conflicts in gossip.
+     * The metadata key for the {@code ModifyIndex} of a member's catalog node when the member last read it. The value
+     * is 0 unless that read showed the member as the node's owner in its current cluster. It can be forged, so it only
+     * decides name conflicts in gossip.
      */
     String NODE_INDEX = "node_index";
 
     /**
-     * The metadata key for the validity period of a member's TLS certificate. A member that uses
-     * several certificates reports the one that expires first.
+     * The metadata key for the validity period of a member's TLS certificate. A member that uses several certificates
+     * reports the one that expires first.
      */
     String CERTIFICATE = "tls:cert";
 
     /**
-     * The metadata key for the validity period of the CA certificate that issued a member's TLS
-     * certificate. A member that uses several CA certificates reports the one that expires first.
+     * The metadata key for the validity period of the CA certificate that issued a member's TLS certificate. A member
+     * that uses several CA certificates reports the one that expires first.
      */
     String CA_CERTIFICATE = "tls:ca";
 
@@ -90,12 +81,10 @@ public interface MembershipView {
 
     enum State {
         /**
-         * The state of the local agent before its startup has completed. This state is not gossiped
-         * to other members.
+         * The state of the local agent before its startup has completed. This state is not gossiped to other members.
          *
-         * <p>The leader also uses this state as a placeholder while it cannot yet decide whether a
-         * member is alive in this cluster. The leader does not update the catalog node of a member
-         * in this state.
+         * <p>The leader also uses this state as a placeholder while it cannot yet decide whether a member is alive in
+         * this cluster. The leader does not update the catalog node of a member in this state.
          */
         STARTING,
         ALIVE,
@@ -122,8 +111,8 @@ public interface MembershipView {
     List<Peer> all();
 
     /**
-     * Checks directly whether the agent of a catalog node is running, without adding it to gossip.
-     * Blocks for a few seconds at most.
+     * Checks directly whether the agent of a catalog node is running, without adding it to gossip. Blocks for a few
+     * seconds at most.
      *
      * @param tokenDigest the {@link #NODE_TOKEN} that the agent must have, or an empty string
      */
@@ -134,8 +123,8 @@ public interface MembershipView {
     }
 
     /**
-     * Returns the IDs of the nodes at this agent's join addresses. Join addresses come from the
-     * configuration or from {@code registry join}.
+     * Returns the IDs of the nodes at this agent's join addresses. Join addresses come from the configuration or from
+     * {@code registry join}.
      */
     Set<String> joinTargets();
 
@@ -154,8 +143,6 @@ public interface MembershipView {
     /** Returns whether a cloud auto-join entry is still being looked up for the first time. */
     boolean isFirstLookupPending();
 
-    /**
-     * Registers a listener that is called whenever a member changes. The listener must not block.
-     */
+    /** Registers a listener that is called whenever a member changes. The listener must not block. */
     void onChange(Runnable listener);
 }

@@ -11,18 +11,16 @@ import registry.api.duration.GoDuration;
 import registry.common.identity.ClusterNotes.Server;
 
 /**
- * A server's description of itself. Any member can forge a gossip record, so agents request this
- * status on the RPC port. The response is authenticated as strongly as the connection is, by TLS or
- * by the gossip key.
+ * A server's description of itself. Any member can forge a gossip record, so agents request this status on the RPC
+ * port. The response is authenticated as strongly as the connection is, by TLS or by the gossip key.
  *
  * @param clusterId the cluster that the server's data belongs to; empty in {@link Phase#EMPTY}
  * @param expect the server's {@code bootstrap_expect} setting, or 0 if it is not set
- * @param vote the server's bootstrap vote. A server that has bootstrapped alone discards it before
- *     it adds another server.
- * @param provisional whether the server has bootstrapped alone, and has since accepted neither a
- *     client's write nor another server
- * @param removed the Raft IDs of the live servers that an operator has removed through this server
- *     in the last minute
+ * @param vote the server's bootstrap vote. A server that has bootstrapped alone discards it before it adds another
+ *     server.
+ * @param provisional whether the server has bootstrapped alone, and has since accepted neither a client's write nor
+ *     another server
+ * @param removed the Raft IDs of the live servers that an operator has removed through this server in the last minute
  * @param problem why the server waits for an operator or for its first cluster, or an empty string
  */
 public record ServerStatus(
@@ -48,9 +46,8 @@ public record ServerStatus(
     public static final String ACL_DISABLED = "disabled";
 
     /**
-     * A server's relation to its cluster. The phase is not stored: {@code ClusterView.phase}
-     * derives it, so the data directory determines the phase in which a server starts. While the
-     * server runs, these are the only transitions:
+     * A server's relation to its cluster. The phase is not stored: {@code ClusterView.phase} derives it, so the data
+     * directory determines the phase in which a server starts. While the server runs, these are the only transitions:
      *
      * <pre>
      * From                 To         When the server
@@ -64,9 +61,9 @@ public record ServerStatus(
      * STARTING, SUSPENDED  ACTIVE     has nothing to lose, and moves to another cluster
      * </pre>
      *
-     * <p>After rejecting {@code peers.json}, a server is in the phase in which it would have
-     * started without the file. After dismissing a recovery, it is {@code STARTING} until it has
-     * heard enough, and then {@code ACTIVE}. {@code ClusterRules} has the exact conditions.
+     * <p>After rejecting {@code peers.json}, a server is in the phase in which it would have started without the file.
+     * After dismissing a recovery, it is {@code STARTING} until it has heard enough, and then {@code ACTIVE}.
+     * {@code ClusterRules} has the exact conditions.
      */
     public enum Phase {
         /** The server has no data, and waits to join or bootstrap a cluster. */
@@ -81,9 +78,7 @@ public record ServerStatus(
         SUSPENDED,
         ACTIVE;
 
-        /**
-         * Returns whether the server takes part in its cluster under the Raft ID that it reports.
-         */
+        /** Returns whether the server takes part in its cluster under the Raft ID that it reports. */
         public boolean isMember() {
             return this == STARTING || this == SUSPENDED || this == ACTIVE;
         }
@@ -92,13 +87,12 @@ public record ServerStatus(
     /**
      * A server's view of Raft.
      *
-     * @param leader the Raft ID of the leader, or an empty string. A server reports itself only
-     *     while it is in contact with a quorum.
+     * @param leader the Raft ID of the leader, or an empty string. A server reports itself only while it is in contact
+     *     with a quorum.
      * @param voters the sorted Raft IDs of the voters
      * @param unreachable the Raft IDs of the voters to which the server has no connection
      */
-    public record Raft(
-            String leader, List<String> voters, List<String> unreachable, long lastIndex) {
+    public record Raft(String leader, List<String> voters, List<String> unreachable, long lastIndex) {
         public static final Raft NOT_RUNNING = new Raft("", List.of(), List.of(), 0);
     }
 
@@ -114,8 +108,7 @@ public record ServerStatus(
      * The last measurement of a server's heap.
      *
      * @param maxBytes the capacity for live data
-     * @param stateBytes the estimated size of the replicated state when {@code liveBytes} was
-     *     measured
+     * @param stateBytes the estimated size of the replicated state when {@code liveBytes} was measured
      */
     public record Heap(long maxBytes, long liveBytes, long stateBytes) {
         /** Returns the live data that the server holds with a state of the given estimated size. */
@@ -160,28 +153,24 @@ public record ServerStatus(
     }
 
     /**
-     * Returns the servers that have this server's cluster ID but another history, because a disk
-     * was rolled back. Returns none while this server has no leader.
+     * Returns the servers that have this server's cluster ID but another history, because a disk was rolled back.
+     * Returns none while this server has no leader.
      *
-     * <p>Such a server has other voters and does not follow this server's leader. So does a server
-     * that has missed its removal, but that server cannot have a quorum that agrees with it.
-     * Without such a quorum, only a sole voter assumes another history, if the other log is longer
-     * than any that it can have replicated.
+     * <p>Such a server has other voters and does not follow this server's leader. So does a server that has missed its
+     * removal, but that server cannot have a quorum that agrees with it. Without such a quorum, only a sole voter
+     * assumes another history, if the other log is longer than any that it can have replicated.
      */
     public List<ServerStatus> otherHistory(List<ServerStatus> statuses) {
-        List<ServerStatus> others =
-                statuses.stream()
-                        .filter(other -> hasLeader() && other.isMemberOf(clusterId))
-                        // The status of a fellow voter can lag behind a configuration change.
-                        .filter(other ->
-                                !raft.voters().contains(other.raftId()) || other.isSoleVoter())
-                        .toList();
+        List<ServerStatus> others = statuses.stream()
+                .filter(other -> hasLeader() && other.isMemberOf(clusterId))
+                // The status of a fellow voter can lag behind a configuration change.
+                .filter(other -> !raft.voters().contains(other.raftId()) || other.isSoleVoter())
+                .toList();
         long maxSharedIndex = vote.initialVoters().size() == 1 ? 0 : raft.lastIndex();
         return others.stream()
                 .filter(other -> !other.raft.leader().equals(raft.leader()))
                 .filter(other ->
-                        other.hasQuorumAmong(others)
-                                || (isSoleVoter() && other.raft.lastIndex() > maxSharedIndex))
+                        other.hasQuorumAmong(others) || (isSoleVoter() && other.raft.lastIndex() > maxSharedIndex))
                 .toList();
     }
 
@@ -190,17 +179,15 @@ public record ServerStatus(
     }
 
     private boolean hasQuorumAmong(List<ServerStatus> servers) {
-        long agreeing =
-                servers.stream()
-                        .filter(other ->
-                                other.isVoter() && other.raft.voters().equals(raft.voters()))
-                        .count();
+        long agreeing = servers.stream()
+                .filter(other -> other.isVoter() && other.raft.voters().equals(raft.voters()))
+                .count();
         return agreeing > raft.voters().size() / 2;
     }
 
     /**
-     * Returns an explanation if no server has a leader, and too many voters have returned with
-     * empty data directories to elect one.
+     * Returns an explanation if no server has a leader, and too many voters have returned with empty data directories
+     * to elect one.
      *
      * @param otherEmpty the empty servers that are not in {@code statuses}
      */
@@ -209,9 +196,7 @@ public record ServerStatus(
             return Optional.empty();
         }
         List<Server> empty = new ArrayList<>(List.of(otherEmpty));
-        statuses.stream()
-                .filter(each -> each.raft.lastIndex() == 0)
-                .forEach(each -> empty.add(each.server));
+        statuses.stream().filter(each -> each.raft.lastIndex() == 0).forEach(each -> empty.add(each.server));
         return statuses.stream()
                 .flatMap(each -> each.describeLostQuorum(empty).stream())
                 .findFirst();
@@ -219,25 +204,21 @@ public record ServerStatus(
 
     private Optional<String> describeLostQuorum(List<Server> empty) {
         int voters = raft.voters().size();
-        long wiped =
-                raft.voters().stream()
-                        .flatMap(id -> notes.server(id).stream())
-                        .filter(voter ->
-                                empty.stream().anyMatch(each -> isReinstalled(voter, each)))
-                        .count();
+        long wiped = raft.voters().stream()
+                .flatMap(id -> notes.server(id).stream())
+                .filter(voter -> empty.stream().anyMatch(each -> isReinstalled(voter, each)))
+                .count();
         if (wiped == 0 || voters - wiped > voters / 2) {
             return Optional.empty();
         }
-        return Optional.of(
-                ("%d of %d voters have returned without their data, so the rest cannot form a quorum. "
-                                + "The servers wait because an election could lose acknowledged writes. "
-                                + "Follow \"Recover from lost quorum\" in docs/guides/outage-recovery.md")
-                        .formatted(wiped, voters));
+        return Optional.of(("%d of %d voters have returned without their data, so the rest cannot form a quorum. "
+                        + "The servers wait because an election could lose acknowledged writes. "
+                        + "Follow \"Recover from lost quorum\" in docs/guides/outage-recovery.md")
+                .formatted(wiped, voters));
     }
 
     private static boolean isReinstalled(Server voter, Server empty) {
-        return !empty.raftId().equals(voter.raftId())
-                && empty.name().equalsIgnoreCase(voter.name());
+        return !empty.raftId().equals(voter.raftId()) && empty.name().equalsIgnoreCase(voter.name());
     }
 
     /**
@@ -246,23 +227,19 @@ public record ServerStatus(
      * @param mayName tests whether the reader may see a node's name and address
      */
     public String describeCluster(Instant now, Predicate<String> mayName) {
-        String voters =
-                raft.voters().stream()
-                        .map(id -> id.equals(raftId()) ? Optional.of(server) : notes.server(id))
-                        .map(known ->
-                                known.filter(voter -> mayName.test(voter.name()))
-                                        .map(voter -> voter.name() + " at " + voter.address())
-                                        .orElse("(unknown)"))
-                        .sorted()
-                        .collect(Collectors.joining(", "));
+        String voters = raft.voters().stream()
+                .map(id -> id.equals(raftId()) ? Optional.of(server) : notes.server(id))
+                .map(known -> known.filter(voter -> mayName.test(voter.name()))
+                        .map(voter -> voter.name() + " at " + voter.address())
+                        .orElse("(unknown)"))
+                .sorted()
+                .collect(Collectors.joining(", "));
         long ageSeconds = Math.max(0, now.toEpochMilli() - notes.createdMillis()) / 1000;
         return "cluster %s (voters: %s; age: %s; last index: %d; %s)"
                 .formatted(
                         clusterId,
                         voters.isEmpty() ? "unknown" : voters,
-                        notes.createdMillis() == 0
-                                ? "unknown"
-                                : GoDuration.format(Duration.ofSeconds(ageSeconds)),
+                        notes.createdMillis() == 0 ? "unknown" : GoDuration.format(Duration.ofSeconds(ageSeconds)),
                         raft.lastIndex(),
                         phase == Phase.SUSPENDED
                                 ? "suspended by a recovery"

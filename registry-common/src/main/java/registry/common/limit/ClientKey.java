@@ -6,8 +6,8 @@ import java.net.UnknownHostException;
 import java.util.Arrays;
 
 /**
- * Identifies a client for per-client limits. A client is an IPv4 address or an IPv6 /64 network,
- * because a single IPv6 host usually controls a whole /64.
+ * Identifies a client for per-client limits. A client is an IPv4 address or an IPv6 /64 network, because a single IPv6
+ * host usually controls a whole /64.
  */
 public final class ClientKey {
     private static final int PREFIX_BYTES = 8;
@@ -29,8 +29,8 @@ public final class ClientKey {
     }
 
     /**
-     * Returns the map key for a client. An address is normalized with {@link #of}, and any other
-     * object is returned unchanged.
+     * Returns the map key for a client. An address is normalized with {@link #of}, and any other object is returned
+     * unchanged.
      */
     static Object key(Object client) {
         return client instanceof InetAddress address ? of(address) : client;

@@ -12,9 +12,9 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 
 /**
- * Limits the concurrent use of a resource, both in total and for each client (see {@link
- * ClientKey}). When a limit is reached, {@code acquire} blocks to apply backpressure, and {@code
- * tryAcquire} fails immediately. Waiting callers are served in order. This class is thread-safe.
+ * Limits the concurrent use of a resource, both in total and for each client (see {@link ClientKey}). When a limit is
+ * reached, {@code acquire} blocks to apply backpressure, and {@code tryAcquire} fails immediately. Waiting callers are
+ * served in order. This class is thread-safe.
  */
 public final class ClientQuota {
 
@@ -93,8 +93,8 @@ public final class ClientQuota {
      * Acquires a part of the quota, waiting for up to {@link #QUEUE_TIMEOUT}.
      *
      * @param client an object that identifies the client, such as an {@link InetAddress}
-     * @param amount the amount to acquire. A larger amount than the per-client limit takes the
-     *     client's whole share, and at most three quarters of the total.
+     * @param amount the amount to acquire. A larger amount than the per-client limit takes the client's whole share,
+     *     and at most three quarters of the total.
      * @throws ApiException with {@code OVERLOADED} if the wait times out
      */
     public Permit acquire(Object client, long amount) throws InterruptedException {
@@ -107,8 +107,7 @@ public final class ClientQuota {
 
     /** Returns the error for a request that exceeds a quota. */
     public static ApiException exhausted() {
-        return new ApiException(
-                ApiException.Kind.OVERLOADED, "Too many concurrent requests, try again later");
+        return new ApiException(ApiException.Kind.OVERLOADED, "Too many concurrent requests, try again later");
     }
 
     /** Acquires a part of the quota without waiting, or returns null if it is not available. */
@@ -121,8 +120,7 @@ public final class ClientQuota {
         }
     }
 
-    private @Nullable Permit acquire(Object client, long amount, long timeoutNanos)
-            throws InterruptedException {
+    private @Nullable Permit acquire(Object client, long amount, long timeoutNanos) throws InterruptedException {
         if (!mayGrow.test(used())) {
             return null;
         }
@@ -149,8 +147,7 @@ public final class ClientQuota {
     }
 
     /** Without a timeout, ignores the interrupt status. */
-    private static boolean take(Semaphore semaphore, int permits, long timeoutNanos)
-            throws InterruptedException {
+    private static boolean take(Semaphore semaphore, int permits, long timeoutNanos) throws InterruptedException {
         return timeoutNanos <= 0
                 ? !semaphore.hasQueuedThreads() && semaphore.tryAcquire(permits)
                 : semaphore.tryAcquire(permits, timeoutNanos, TimeUnit.NANOSECONDS);
@@ -163,11 +160,9 @@ public final class ClientQuota {
     }
 
     private void releaseShare(Object client, int amount) {
-        shares.computeIfPresent(
-                client,
-                (_, share) -> {
-                    share.release(amount);
-                    return --share.users == 0 ? null : share;
-                });
+        shares.computeIfPresent(client, (_, share) -> {
+            share.release(amount);
+            return --share.users == 0 ? null : share;
+        });
     }
 }

@@ -13,11 +13,10 @@ import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 
 /**
- * Limits the number and the memory of connections, or of similar resources. When a total limit is
- * exceeded, the limiter picks the client (see {@link ClientKey}) that uses the most memory and
- * evicts that client's largest connection, or the least recently used of those with a similar size.
- * If every client is small, it picks the least recently active client instead, so that many small
- * clients cannot lock out a slightly larger one. This class is thread-safe.
+ * Limits the number and the memory of connections, or of similar resources. When a total limit is exceeded, the limiter
+ * picks the client (see {@link ClientKey}) that uses the most memory and evicts that client's largest connection, or
+ * the least recently used of those with a similar size. If every client is small, it picks the least recently active
+ * client instead, so that many small clients cannot lock out a slightly larger one. This class is thread-safe.
  */
 public final class ConnectionLimiter<T> {
 
@@ -61,8 +60,7 @@ public final class ConnectionLimiter<T> {
     }
 
     /**
-     * Creates a limiter without a memory limit. See {@link MemoryBudget#newLimiter} for one with
-     * it.
+     * Creates a limiter without a memory limit. See {@link MemoryBudget#newLimiter} for one with it.
      *
      * @param onEvicted closes an evicted connection; must not block
      */
@@ -76,11 +74,7 @@ public final class ConnectionLimiter<T> {
      * @param mayGrowTo decides whether the total may grow to a size below {@code maxBytes}
      */
     public ConnectionLimiter(
-            int maxTotal,
-            int maxPerClient,
-            long maxBytes,
-            LongPredicate mayGrowTo,
-            Consumer<T> onEvicted) {
+            int maxTotal, int maxPerClient, long maxBytes, LongPredicate mayGrowTo, Consumer<T> onEvicted) {
         this.maxTotal = maxTotal;
         this.maxPerClient = maxPerClient;
         this.maxBytes = maxBytes;
@@ -94,8 +88,8 @@ public final class ConnectionLimiter<T> {
     }
 
     /**
-     * Registers a connection, which counts against the limits until it is {@linkplain #release
-     * released} or evicted. Returns false if the client is already at its limit.
+     * Registers a connection, which counts against the limits until it is {@linkplain #release released} or evicted.
+     * Returns false if the client is already at its limit.
      */
     public boolean tryAcquire(InetAddress client, T connection, long connectionBytes) {
         List<T> evicted;
@@ -113,8 +107,8 @@ public final class ConnectionLimiter<T> {
     }
 
     /**
-     * Adds to the size of a connection and marks the connection as recently used. This may evict
-     * any connection, including this one. Does nothing if the connection has been released.
+     * Adds to the size of a connection and marks the connection as recently used. This may evict any connection,
+     * including this one. Does nothing if the connection has been released.
      *
      * @param deltaBytes the change in size, which is negative to return an earlier charge
      */
@@ -150,13 +144,8 @@ public final class ConnectionLimiter<T> {
 
     @GuardedBy("this")
     private Map.Entry<InetAddress, Client<T>> victim() {
-        var largest =
-                Collections.max(
-                        clients.entrySet(),
-                        Comparator.comparingLong(entry -> entry.getValue().bytes));
-        return largest.getValue().bytes < bytes / SMALL_CLIENT_DIVISOR
-                ? clients.firstEntry()
-                : largest;
+        var largest = Collections.max(clients.entrySet(), Comparator.comparingLong(entry -> entry.getValue().bytes));
+        return largest.getValue().bytes < bytes / SMALL_CLIENT_DIVISOR ? clients.firstEntry() : largest;
     }
 
     /** Stops counting a connection. This method is idempotent. */

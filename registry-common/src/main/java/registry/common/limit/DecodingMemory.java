@@ -12,13 +12,12 @@ import registry.api.json.Json;
 import registry.common.os.HeapMonitor;
 
 /**
- * A reservation of the memory for buffering or decoding a response that contains other clients'
- * data. The limits on requests do not bound that memory: a response combines the data of many
- * requests, and decoded JSON can be 30 times as large as its text.
+ * A reservation of the memory for buffering or decoding a response that contains other clients' data. The limits on
+ * requests do not bound that memory: a response combines the data of many requests, and decoded JSON can be 30 times as
+ * large as its text.
  *
- * <p>All reservations of a process together may take two fifths of the free heap. A reservation
- * fails instead of waiting, because a waiting caller would still hold its response. An instance is
- * not thread-safe.
+ * <p>All reservations of a process together may take two fifths of the free heap. A reservation fails instead of
+ * waiting, because a waiting caller would still hold its response. An instance is not thread-safe.
  */
 public final class DecodingMemory implements AutoCloseable {
     /** The size up to which a reservation always succeeds and is not counted. */

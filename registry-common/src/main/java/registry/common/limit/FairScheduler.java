@@ -16,31 +16,28 @@ import org.jspecify.annotations.Nullable;
 /**
  * Prevents one client from monopolizing the virtual thread scheduler.
  *
- * <p>The JDK does not preempt virtual threads, and a carrier thread keeps polling the same queue
- * until that queue is empty. A client that submits tasks faster than they complete therefore
- * starves all other virtual threads. This class delays the tasks of such a client:
+ * <p>The JDK does not preempt virtual threads, and a carrier thread keeps polling the same queue until that queue is
+ * empty. A client that submits tasks faster than they complete therefore starves all other virtual threads. This class
+ * delays the tasks of such a client:
  *
  * <ol>
  *   <li>Initially, a client's tasks start immediately.
- *   <li>The client is paused when it has {@link #BATCH_SIZE} runnable threads. A periodic check
- *       also pauses the client if it has at least as many runnable threads as there are carriers.
- *       While the client is paused, its new tasks are queued.
- *   <li>When the client has fewer runnable threads than there are carriers, the next batch of its
- *       queued tasks starts.
- *   <li>If a batch was slow, the next batch is smaller. This limits the delay for other threads,
- *       which may have to wait until a whole batch has run.
+ *   <li>The client is paused when it has {@link #BATCH_SIZE} runnable threads. A periodic check also pauses the client
+ *       if it has at least as many runnable threads as there are carriers. While the client is paused, its new tasks
+ *       are queued.
+ *   <li>When the client has fewer runnable threads than there are carriers, the next batch of its queued tasks starts.
+ *   <li>If a batch was slow, the next batch is smaller. This limits the delay for other threads, which may have to wait
+ *       until a whole batch has run.
  * </ol>
  *
- * <p>Threads that are waiting, for example for a Raft write or in a blocking query, are not
- * runnable and are not counted. Tasks are delayed but never rejected, so callers must limit the
- * number of tasks that they submit. This class is thread-safe.
+ * <p>Threads that are waiting, for example for a Raft write or in a blocking query, are not runnable and are not
+ * counted. Tasks are delayed but never rejected, so callers must limit the number of tasks that they submit. This class
+ * is thread-safe.
  */
 public final class FairScheduler {
     /** The process-wide scheduler for incoming HTTP and RPC requests. */
     public static final FairScheduler REQUESTS =
-            new FairScheduler(
-                    Math.max(2, Runtime.getRuntime().availableProcessors()),
-                    TimeUnit.SECONDS.toNanos(5));
+            new FairScheduler(Math.max(2, Runtime.getRuntime().availableProcessors()), TimeUnit.SECONDS.toNanos(5));
 
     static final int BATCH_SIZE = 32;
 
@@ -56,8 +53,8 @@ public final class FairScheduler {
     private final Map<Object, Client> clients = new HashMap<>();
 
     /**
-     * The thread that runs the periodic checks, started on first use. It is a platform thread
-     * because a virtual thread could be starved.
+     * The thread that runs the periodic checks, started on first use. It is a platform thread because a virtual thread
+     * could be starved.
      */
     @GuardedBy("this")
     private @Nullable Thread checker;
@@ -66,10 +63,9 @@ public final class FairScheduler {
      * Creates a scheduler.
      *
      * @param carriers the number of carrier threads of the virtual thread scheduler
-     * @param maxPauseNanos the maximum time that a paused client waits for its next batch. After
-     *     this time, the next batch starts even if the previous batch is still running. A thread
-     *     that is stuck in file I/O appears runnable, so without this limit it could keep its
-     *     client paused forever.
+     * @param maxPauseNanos the maximum time that a paused client waits for its next batch. After this time, the next
+     *     batch starts even if the previous batch is still running. A thread that is stuck in file I/O appears
+     *     runnable, so without this limit it could keep its client paused forever.
      */
     FairScheduler(int carriers, long maxPauseNanos) {
         this.carriers = carriers;
@@ -77,20 +73,19 @@ public final class FairScheduler {
     }
 
     /**
-     * Starts a task on a new virtual thread, or queues the task if the client is paused. Does not
-     * block.
+     * Starts a task on a new virtual thread, or queues the task if the client is paused. Does not block.
      *
      * @param client identifies the client; see {@link ClientKey#key}
-     * @param threads an executor that runs each task on a new virtual thread. If the executor has
-     *     been shut down, the task is dropped.
+     * @param threads an executor that runs each task on a new virtual thread. If the executor has been shut down, the
+     *     task is dropped.
      */
     public void execute(Object client, Executor threads, Runnable task) {
         submit(client, new NewThread(threads, task));
     }
 
     /**
-     * Schedules the wake-up of a parked thread. If the client is paused, the wake-up is queued like
-     * a new task. Otherwise it runs immediately. Does not block.
+     * Schedules the wake-up of a parked thread. If the client is paused, the wake-up is queued like a new task.
+     * Otherwise it runs immediately. Does not block.
      *
      * @param client identifies the client; see {@link ClientKey#key}
      * @param wakeUp an action that unparks {@code thread}; must not block or throw
@@ -106,17 +101,15 @@ public final class FairScheduler {
     }
 
     /**
-     * Registers a task and returns whether the caller should start it now. If the client is paused,
-     * the task is queued and this method returns false.
+     * Registers a task and returns whether the caller should start it now. If the client is paused, the task is queued
+     * and this method returns false.
      */
     private synchronized boolean admit(Object key, Task task) {
         if (clients.isEmpty()) {
             wakeChecker();
         }
         Client client = clients.computeIfAbsent(key, _ -> new Client());
-        if (!client.paused
-                && client.started.size() >= BATCH_SIZE
-                && client.countRunnable() >= BATCH_SIZE) {
+        if (!client.paused && client.started.size() >= BATCH_SIZE && client.countRunnable() >= BATCH_SIZE) {
             client.pause();
             wakeChecker();
         }
@@ -138,8 +131,7 @@ public final class FairScheduler {
             while (isIdle()) {
                 LockSupport.park();
             }
-            LockSupport.parkNanos(
-                    isAnyPaused() ? PAUSED_CHECK_INTERVAL_NANOS : CHECK_INTERVAL_NANOS);
+            LockSupport.parkNanos(isAnyPaused() ? PAUSED_CHECK_INTERVAL_NANOS : CHECK_INTERVAL_NANOS);
             check().forEach(Task::start);
         }
     }
@@ -153,9 +145,9 @@ public final class FairScheduler {
     }
 
     /**
-     * Runs the periodic check. Pauses each client that has at least as many runnable threads as
-     * there are carrier threads. For all other clients, admits the next batch of queued tasks.
-     * Returns the admitted tasks, which the caller must start.
+     * Runs the periodic check. Pauses each client that has at least as many runnable threads as there are carrier
+     * threads. For all other clients, admits the next batch of queued tasks. Returns the admitted tasks, which the
+     * caller must start.
      */
     private synchronized List<Task> check() {
         var admitted = new ArrayList<Task>();
@@ -181,8 +173,8 @@ public final class FairScheduler {
         private long pausedAtNanos;
 
         /**
-         * Returns the number of started tasks that are still runnable. Tasks that have completed or
-         * are waiting are removed from {@code started}.
+         * Returns the number of started tasks that are still runnable. Tasks that have completed or are waiting are
+         * removed from {@code started}.
          */
         int countRunnable() {
             started.removeIf(task -> !task.isRunnable());
@@ -196,10 +188,7 @@ public final class FairScheduler {
 
         void admitBatch(List<Task> admitted) {
             boolean wasSlow = paused && System.nanoTime() - pausedAtNanos > TARGET_BATCH_NANOS;
-            batchSize =
-                    Math.min(
-                            BATCH_SIZE,
-                            wasSlow ? Math.max(carriers, batchSize / 4) : 2 * batchSize);
+            batchSize = Math.min(BATCH_SIZE, wasSlow ? Math.max(carriers, batchSize / 4) : 2 * batchSize);
             while (started.size() < batchSize && !queued.isEmpty()) {
                 Task task = queued.remove();
                 started.add(task);
@@ -234,9 +223,7 @@ public final class FairScheduler {
         private final Executor threads;
         private final Runnable work;
 
-        /**
-         * The virtual thread that runs the task, or null if the task has not started running yet.
-         */
+        /** The virtual thread that runs the task, or null if the task has not started running yet. */
         private volatile @Nullable Thread thread;
 
         private volatile boolean dropped;

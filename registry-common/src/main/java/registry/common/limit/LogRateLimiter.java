@@ -6,9 +6,8 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * A rate limiter that allows each log message once per interval, so that a persistent failure does
- * not flood the log. At most 1,000 different messages are allowed per interval. This class is
- * thread-safe.
+ * A rate limiter that allows each log message once per interval, so that a persistent failure does not flood the log.
+ * At most 1,000 different messages are allowed per interval. This class is thread-safe.
  */
 public final class LogRateLimiter {
     private static final int MAX_KEYS = 1_000;
@@ -16,8 +15,8 @@ public final class LogRateLimiter {
     private final long intervalNanos;
 
     /**
-     * The time at which each message was last logged. The key is the hash code of the message,
-     * because a client could make the message itself very long.
+     * The time at which each message was last logged. The key is the hash code of the message, because a client could
+     * make the message itself very long.
      */
     @GuardedBy("this")
     private final Map<Integer, Long> lastLogged = new HashMap<>();

@@ -6,13 +6,13 @@ import registry.api.ApiException;
 import registry.common.os.HeapMonitor;
 
 /**
- * The sizes of the memory that peers can make an agent hold, as listed in {@code
- * docs/reference/limits.md}. This table has no state. Each listener creates its own quotas and
- * limiters from it, so a flood on one port takes nothing from another port.
+ * The sizes of the memory that peers can make an agent hold, as listed in {@code docs/reference/limits.md}. This table
+ * has no state. Each listener creates its own quotas and limiters from it, so a flood on one port takes nothing from
+ * another port.
  *
- * <p>The replicated state has no budget, because it may use the memory that peers leave free. In
- * return, quotas and limiters stop growing at an eighth of their size while the heap is {@linkplain
- * HeapMonitor#checkNearlyFull nearly full}.
+ * <p>The replicated state has no budget, because it may use the memory that peers leave free. In return, quotas and
+ * limiters stop growing at an eighth of their size while the heap is {@linkplain HeapMonitor#checkNearlyFull nearly
+ * full}.
  */
 public enum MemoryBudget {
     /** Everything that is held while the peer sets the pace, and the requests that are queued. */
@@ -21,8 +21,8 @@ public enum MemoryBudget {
     BLOCKING_QUERIES(12),
 
     /**
-     * The writes that are being decoded and applied. The cap keeps them within the queues of RPC
-     * and Raft, where more writes would only delay heartbeats.
+     * The writes that are being decoded and applied. The cap keeps them within the queues of RPC and Raft, where more
+     * writes would only delay heartbeats.
      */
     WRITES(6, 64 << 20),
 
@@ -68,10 +68,8 @@ public enum MemoryBudget {
      *
      * @param onEvicted closes an evicted connection; must not block
      */
-    public <T> ConnectionLimiter<T> newLimiter(
-            int maxTotal, int maxPerClient, Consumer<T> onEvicted) {
-        return new ConnectionLimiter<>(
-                maxTotal, maxPerClient, bytes(), mayGrow(bytes()), onEvicted);
+    public <T> ConnectionLimiter<T> newLimiter(int maxTotal, int maxPerClient, Consumer<T> onEvicted) {
+        return new ConnectionLimiter<>(maxTotal, maxPerClient, bytes(), mayGrow(bytes()), onEvicted);
     }
 
     private static LongPredicate mayGrow(long budgetBytes) {

@@ -1,8 +1,8 @@
 package registry.common.limit;
 
 /**
- * One listener's {@link MemoryBudget#WRITES}. It has two queues, so that a session renewal or a
- * check result never waits behind large values. This class is thread-safe.
+ * One listener's {@link MemoryBudget#WRITES}. It has two queues, so that a session renewal or a check result never
+ * waits behind large values. This class is thread-safe.
  */
 public final class WriteQuotas {
     /** The copies of a body that exist until it is applied: bytes, strings, JSON and log entry. */
@@ -12,8 +12,7 @@ public final class WriteQuotas {
     public static final int MAX_SMALL_BYTES = 128 << 10;
 
     /** The cap keeps the small writes of all listeners below the length of the Raft queue. */
-    private final ClientQuota small =
-            MemoryBudget.newQuota(Math.min(8 << 20, MemoryBudget.WRITES.bytes() / 4));
+    private final ClientQuota small = MemoryBudget.newQuota(Math.min(8 << 20, MemoryBudget.WRITES.bytes() / 4));
 
     private final ClientQuota large = MemoryBudget.newQuota(MemoryBudget.WRITES.bytes() / 4 * 3);
 

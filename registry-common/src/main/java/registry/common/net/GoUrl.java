@@ -11,10 +11,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A URL that is parsed as Go's {@code net/url} package parses it, and written in requests as Go's
- * HTTP client writes it. Go accepts URLs that {@link URI} rejects or misreads, such as {@code
- * http://[127.0.0.1]/} and {@code http://:8500/}. Go also allows any printable character in the
- * path and query.
+ * A URL that is parsed as Go's {@code net/url} package parses it, and written in requests as Go's HTTP client writes
+ * it. Go accepts URLs that {@link URI} rejects or misreads, such as {@code http://[127.0.0.1]/} and
+ * {@code http://:8500/}. Go also allows any printable character in the path and query.
  *
  * @param scheme the scheme in lower case, or an empty string for a relative reference
  * @param userInfo the user information as it was written, or null
@@ -30,22 +29,20 @@ public record GoUrl(
         @Nullable String query) {
     /** The components of a URL. See RFC 3986, appendix B. */
     private static final Pattern PARTS =
-            Pattern.compile(
-                    "(?:([a-zA-Z][a-zA-Z0-9+.-]*):)?(?://([^/?#]*))?([^?#]*)(?:\\?([^#]*))?(?:#.*)?");
+            Pattern.compile("(?:([a-zA-Z][a-zA-Z0-9+.-]*):)?(?://([^/?#]*))?([^?#]*)(?:\\?([^#]*))?(?:#.*)?");
 
     /**
-     * The maximum length of the host and port. Valid host names have at most 253 characters. The
-     * limit also bounds the cost of IDN encoding.
+     * The maximum length of the host and port. Valid host names have at most 253 characters. The limit also bounds the
+     * cost of IDN encoding.
      */
     private static final int MAX_HOST_LENGTH = 300;
 
-    private static final Pattern HOST =
-            Pattern.compile("(\\[[^]]*]|[^:\\[]*|[^\\[]*(?=:))(?::([0-9]*))?");
+    private static final Pattern HOST = Pattern.compile("(\\[[^]]*]|[^:\\[]*|[^\\[]*(?=:))(?::([0-9]*))?");
 
     /**
-     * The pattern that matches the password in a URL, even if the password contains an unescaped
-     * slash. Digits that are directly followed by a slash are treated as a port, not as the start
-     * of a password. For example, {@code host:8500/path@x} has no password.
+     * The pattern that matches the password in a URL, even if the password contains an unescaped slash. Digits that are
+     * directly followed by a slash are treated as a port, not as the start of a password. For example,
+     * {@code host:8500/path@x} has no password.
      */
     private static final Pattern PASSWORD =
             Pattern.compile("(?s)^((?:[^/:]*://)?+[^/?#:]*:)(?:[^/?#]*|(?![0-9]+[/?#]).*)@");
@@ -57,8 +54,7 @@ public record GoUrl(
     /**
      * Parses a URL or a relative reference.
      *
-     * @throws IllegalArgumentException if the URL is invalid. The message does not contain the
-     *     password.
+     * @throws IllegalArgumentException if the URL is invalid. The message does not contain the password.
      */
     public static GoUrl parse(String text) {
         Matcher parts = PARTS.matcher(text);
@@ -95,8 +91,8 @@ public record GoUrl(
     }
 
     /**
-     * Returns the percent-encoded form of a path. A path that contains only allowed characters is
-     * returned unchanged. Any other path is decoded and then encoded again.
+     * Returns the percent-encoded form of a path. A path that contains only allowed characters is returned unchanged.
+     * Any other path is decoded and then encoded again.
      */
     private static String escaped(String path) {
         return path.chars().allMatch(c -> PercentEncoding.isPlain(c, ALLOWED_IN_PATHS))
@@ -106,8 +102,7 @@ public record GoUrl(
 
     private static byte[] unescaped(String text) {
         return Objects.requireNonNull(
-                PercentEncoding.decode(text),
-                "invalid percent-encoding in a URL that was already validated");
+                PercentEncoding.decode(text), "invalid percent-encoding in a URL that was already validated");
     }
 
     /** Returns the URL with its password replaced by {@code ***}, for use in messages. */
@@ -116,8 +111,8 @@ public record GoUrl(
     }
 
     /**
-     * Returns the host name or IP address. An IPv6 address is returned without brackets. If the URL
-     * has no host, the result is an empty string, which refers to the local host.
+     * Returns the host name or IP address. An IPv6 address is returned without brackets. If the URL has no host, the
+     * result is an empty string, which refers to the local host.
      */
     public String host() {
         String host = part(1);
@@ -147,14 +142,10 @@ public record GoUrl(
 
     /** Returns the path and query for the request line. */
     public String target() {
-        return (path.isEmpty() ? "/" : path)
-                + (query == null ? "" : "?" + query.replace(" ", "%20"));
+        return (path.isEmpty() ? "/" : path) + (query == null ? "" : "?" + query.replace(" ", "%20"));
     }
 
-    /**
-     * Returns the {@code Authorization} header for the URL's user information, or null if the URL
-     * has none.
-     */
+    /** Returns the {@code Authorization} header for the URL's user information, or null if the URL has none. */
     public @Nullable String authorization() {
         if (userInfo == null) {
             return null;
@@ -170,25 +161,14 @@ public record GoUrl(
             return reference;
         }
         if (!reference.authority.isEmpty()) {
-            return new GoUrl(
-                    scheme,
-                    reference.userInfo,
-                    reference.authority,
-                    reference.path,
-                    reference.query);
+            return new GoUrl(scheme, reference.userInfo, reference.authority, reference.path, reference.query);
         }
         if (reference.path.isEmpty()) {
-            return new GoUrl(
-                    scheme,
-                    userInfo,
-                    authority,
-                    path,
-                    reference.query == null ? query : reference.query);
+            return new GoUrl(scheme, userInfo, authority, path, reference.query == null ? query : reference.query);
         }
-        String merged =
-                reference.path.startsWith("/")
-                        ? reference.path
-                        : path.substring(0, path.lastIndexOf('/') + 1) + reference.path;
+        String merged = reference.path.startsWith("/")
+                ? reference.path
+                : path.substring(0, path.lastIndexOf('/') + 1) + reference.path;
         return new GoUrl(scheme, userInfo, authority, removeDotSegments(merged), reference.query);
     }
 

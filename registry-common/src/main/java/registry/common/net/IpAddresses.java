@@ -7,9 +7,7 @@ import java.net.InetSocketAddress;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/**
- * Parses and formats IP addresses. The methods that classify a string never perform a DNS lookup.
- */
+/** Parses and formats IP addresses. The methods that classify a string never perform a DNS lookup. */
 public final class IpAddresses {
     private static final Pattern ZEROS = Pattern.compile("(?<![0-9a-f])0(:0(?![0-9a-f]))+");
 
@@ -17,8 +15,8 @@ public final class IpAddresses {
 
     /**
      * Returns whether the string is an IPv4 address with four parts. An IPv4-mapped address such as
-     * {@code ::ffff:10.0.0.1} is accepted too. The shorter forms of {@code inet_aton}, such as
-     * {@code 10.1}, are not accepted.
+     * {@code ::ffff:10.0.0.1} is accepted too. The shorter forms of {@code inet_aton}, such as {@code 10.1}, are not
+     * accepted.
      */
     public static boolean isV4(String text) {
         return text.chars().filter(c -> c == '.').count() == 3 && parses(text, Inet4Address.class);
@@ -36,17 +34,12 @@ public final class IpAddresses {
         return isV4(text) || isV6(text);
     }
 
-    /**
-     * Returns whether the string is a wildcard address ({@code 0.0.0.0} or {@code ::}), which
-     * cannot be advertised.
-     */
+    /** Returns whether the string is a wildcard address ({@code 0.0.0.0} or {@code ::}), which cannot be advertised. */
     public static boolean isAny(String text) {
         return isIp(text) && InetAddress.ofLiteral(text).isAnyLocalAddress();
     }
 
-    /**
-     * Formats an address. For IPv6, the longest run of zeros is compressed as RFC 5952 specifies.
-     */
+    /** Formats an address. For IPv6, the longest run of zeros is compressed as RFC 5952 specifies. */
     public static String shortest(InetAddress address) {
         String text = address.getHostAddress();
         if (!(address instanceof Inet6Address)) {
@@ -57,9 +50,7 @@ public final class IpAddresses {
         while (zeros.find()) {
             longest = zeros.group().length() > longest.length() ? zeros.group() : longest;
         }
-        return longest.isEmpty()
-                ? text
-                : text.replaceFirst("(^|:)" + longest + "(:|$|(?=%))", "::");
+        return longest.isEmpty() ? text : text.replaceFirst("(^|:)" + longest + "(:|$|(?=%))", "::");
     }
 
     /** Joins a host and a port. An IPv6 address is enclosed in brackets. */
@@ -73,14 +64,13 @@ public final class IpAddresses {
     }
 
     /**
-     * Parses a {@code host:port} string in the format of {@link #withPort}. If the host is a name,
-     * it is resolved, which may block.
+     * Parses a {@code host:port} string in the format of {@link #withPort}. If the host is a name, it is resolved,
+     * which may block.
      */
     public static InetSocketAddress socketAddress(String text) {
         int colon = text.lastIndexOf(':');
         return new InetSocketAddress(
-                withoutBrackets(text.substring(0, colon)),
-                Integer.parseInt(text.substring(colon + 1)));
+                withoutBrackets(text.substring(0, colon)), Integer.parseInt(text.substring(colon + 1)));
     }
 
     /** Returns whether a string is an IP address and a port in the format of {@link #withPort}. */
@@ -95,9 +85,7 @@ public final class IpAddresses {
 
     /** Removes the enclosing brackets, if any, from a host such as {@code [::1]}. */
     public static String withoutBrackets(String text) {
-        return text.startsWith("[") && text.endsWith("]")
-                ? text.substring(1, text.length() - 1)
-                : text;
+        return text.startsWith("[") && text.endsWith("]") ? text.substring(1, text.length() - 1) : text;
     }
 
     private static boolean parses(String text, Class<? extends InetAddress> family) {

@@ -24,10 +24,7 @@ public record IpNetwork(InetAddress address, int bits) {
         return new IpNetwork(address, bits);
     }
 
-    /**
-     * Returns whether the network contains the address. An address of the other IP version is never
-     * contained.
-     */
+    /** Returns whether the network contains the address. An address of the other IP version is never contained. */
     public boolean contains(InetAddress other) {
         byte[] prefix = address.getAddress();
         byte[] bytes = other.getAddress();

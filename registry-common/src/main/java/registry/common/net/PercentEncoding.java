@@ -37,14 +37,9 @@ public final class PercentEncoding {
         return encode(text.getBytes(StandardCharsets.UTF_8), UNRESERVED + " ").replace(' ', '+');
     }
 
-    /**
-     * Returns whether a character is an ASCII letter, an ASCII digit, or one of {@code allowed}.
-     */
+    /** Returns whether a character is an ASCII letter, an ASCII digit, or one of {@code allowed}. */
     static boolean isPlain(int c, String allowed) {
-        return (c >= 'a' && c <= 'z')
-                || (c >= 'A' && c <= 'Z')
-                || (c >= '0' && c <= '9')
-                || allowed.indexOf(c) >= 0;
+        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || allowed.indexOf(c) >= 0;
     }
 
     /** Decodes a string, or returns null if it contains an invalid escape. */
@@ -54,9 +49,7 @@ public final class PercentEncoding {
         for (int i = 0; i < in.length; i++) {
             if (in[i] != '%') {
                 out.write(in[i]);
-            } else if (i + 2 < in.length
-                    && HexFormat.isHexDigit(in[i + 1])
-                    && HexFormat.isHexDigit(in[i + 2])) {
+            } else if (i + 2 < in.length && HexFormat.isHexDigit(in[i + 1]) && HexFormat.isHexDigit(in[i + 2])) {
                 int high = HexFormat.fromHexDigit(in[++i]);
                 out.write(high << 4 | HexFormat.fromHexDigit(in[++i]));
             } else {

@@ -8,8 +8,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The proxy settings from {@code HTTP_PROXY}, {@code HTTPS_PROXY} and {@code NO_PROXY}. The rules
- * are based on Go's {@code golang.org/x/net/http/httpproxy} package.
+ * The proxy settings from {@code HTTP_PROXY}, {@code HTTPS_PROXY} and {@code NO_PROXY}. The rules are based on Go's
+ * {@code golang.org/x/net/http/httpproxy} package.
  */
 public record ProxyEnvironment(String http, String https, List<String> noProxy) {
     public static final ProxyEnvironment SYSTEM = of(System.getenv());
@@ -18,37 +18,33 @@ public record ProxyEnvironment(String http, String https, List<String> noProxy) 
         return new ProxyEnvironment(
                 variable(environment, "HTTP_PROXY"),
                 variable(environment, "HTTPS_PROXY"),
-                List.of(variable(environment, "NO_PROXY").toLowerCase(Locale.ROOT).split(",")));
+                List.of(variable(environment, "NO_PROXY")
+                        .toLowerCase(Locale.ROOT)
+                        .split(",")));
     }
 
     private static String variable(Map<String, String> environment, String name) {
         String value = environment.getOrDefault(name, "");
-        return value.isEmpty()
-                ? environment.getOrDefault(name.toLowerCase(Locale.ROOT), "")
-                : value;
+        return value.isEmpty() ? environment.getOrDefault(name.toLowerCase(Locale.ROOT), "") : value;
     }
 
     /**
-     * Returns the proxy for a URL, or null to connect directly. Loopback addresses and {@code
-     * localhost} are never proxied.
+     * Returns the proxy for a URL, or null to connect directly. Loopback addresses and {@code localhost} are never
+     * proxied.
      */
     public @Nullable GoUrl proxyFor(GoUrl server) {
         String proxy = server.scheme().equals("https") ? https : http;
         String host = server.host().toLowerCase(Locale.ROOT);
         InetAddress address = IpAddresses.isIp(host) ? InetAddress.ofLiteral(host) : null;
-        boolean direct =
-                proxy.isEmpty()
-                        || host.isEmpty()
-                        || host.equals("localhost")
-                        || (address != null && address.isLoopbackAddress())
-                        || noProxy.stream()
-                                .anyMatch(each ->
-                                        matches(each.strip(), host, address, server.port()));
+        boolean direct = proxy.isEmpty()
+                || host.isEmpty()
+                || host.equals("localhost")
+                || (address != null && address.isLoopbackAddress())
+                || noProxy.stream().anyMatch(each -> matches(each.strip(), host, address, server.port()));
         return direct ? null : GoUrl.parse(proxy.contains("://") ? proxy : "http://" + proxy);
     }
 
-    private static boolean matches(
-            String pattern, String host, @Nullable InetAddress address, int port) {
+    private static boolean matches(String pattern, String host, @Nullable InetAddress address, int port) {
         if (pattern.isEmpty() || pattern.equals("*")) {
             return !pattern.isEmpty();
         }
@@ -65,9 +61,7 @@ public record ProxyEnvironment(String http, String https, List<String> noProxy) 
                 return InetAddress.ofLiteral(name).equals(address);
             }
             String domain = name.startsWith("*.") ? name.substring(1) : name;
-            return domain.startsWith(".")
-                    ? host.endsWith(domain)
-                    : host.equals(domain) || host.endsWith("." + domain);
+            return domain.startsWith(".") ? host.endsWith(domain) : host.equals(domain) || host.endsWith("." + domain);
         } catch (IOException | IllegalArgumentException e) {
             return false;
         }

@@ -18,9 +18,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 
 /**
- * A log output that never blocks the caller. A dedicated thread performs the writes. If the
- * destination stalls, up to 1,000 writes are queued. Further writes, and writes that fail, are
- * dropped and counted.
+ * A log output that never blocks the caller. A dedicated thread performs the writes. If the destination stalls, up to
+ * 1,000 writes are queued. Further writes, and writes that fail, are dropped and counted.
  */
 public final class AsyncLogStream extends OutputStream {
     private static final int MAX_QUEUED_WRITES = 1_000;
@@ -37,22 +36,21 @@ public final class AsyncLogStream extends OutputStream {
     private final LongConsumer onDropped;
     private final boolean isStderr;
     private final AtomicLong dropped = new AtomicLong();
-    private final ThreadPoolExecutor writer =
-            new ThreadPoolExecutor(
-                    1,
-                    1,
-                    0,
-                    TimeUnit.SECONDS,
-                    new LinkedBlockingQueue<>(MAX_QUEUED_WRITES),
-                    Thread.ofPlatform().daemon().name("log-output").factory(),
-                    (write, full) -> dropped.incrementAndGet());
+    private final ThreadPoolExecutor writer = new ThreadPoolExecutor(
+            1,
+            1,
+            0,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(MAX_QUEUED_WRITES),
+            Thread.ofPlatform().daemon().name("log-output").factory(),
+            (write, full) -> dropped.incrementAndGet());
 
     /**
      * Creates a stream.
      *
      * @param out the destination, which only the writer thread uses
-     * @param onDropped a callback that receives the number of dropped writes after the queue has
-     *     drained. The callback may write to the log.
+     * @param onDropped a callback that receives the number of dropped writes after the queue has drained. The callback
+     *     may write to the log.
      */
     public AsyncLogStream(OutputStream out, LongConsumer onDropped) {
         this(out, onDropped, false);
@@ -78,17 +76,11 @@ public final class AsyncLogStream extends OutputStream {
     }
 
     private static PrintStream printer(FileDescriptor descriptor, LongConsumer onDropped) {
-        var output =
-                new AsyncLogStream(
-                        new FileOutputStream(descriptor),
-                        onDropped,
-                        descriptor == FileDescriptor.err);
+        var output = new AsyncLogStream(new FileOutputStream(descriptor), onDropped, descriptor == FileDescriptor.err);
         return new PrintStream(output, false, StandardCharsets.UTF_8);
     }
 
-    /**
-     * Waits up to one second per stream for the queued writes. Call this before the process halts.
-     */
+    /** Waits up to one second per stream for the queued writes. Call this before the process halts. */
     public static void awaitWritten() {
         try {
             for (AsyncLogStream output : INSTANCES) {

@@ -14,11 +14,11 @@ import registry.common.task.Clock;
 import registry.common.task.Loop;
 
 /**
- * Saves state to disk in the background, so that a hung disk does not block the state's owner. The
- * owner publishes its new state, for example in a volatile field, and then calls {@link #request}.
+ * Saves state to disk in the background, so that a hung disk does not block the state's owner. The owner publishes its
+ * new state, for example in a volatile field, and then calls {@link #request}.
  *
- * <p>Writes never overlap, and the requests that arrive during a write share the next one. A failed
- * write is logged and retried as in {@link Loop}. This class is thread-safe.
+ * <p>Writes never overlap, and the requests that arrive during a write share the next one. A failed write is logged and
+ * retried as in {@link Loop}. This class is thread-safe.
  */
 public final class BackgroundWriter implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(BackgroundWriter.class);
@@ -40,14 +40,10 @@ public final class BackgroundWriter implements AutoCloseable {
     public BackgroundWriter(String name, Clock clock, DiskIo.Action<IOException> write) {
         this.name = name;
         this.write = write;
-        loop =
-                new Loop(
-                        name,
-                        clock,
-                        _ -> {
-                            DiskIo.run(this::writeIfRequested);
-                            return Loop.UNTIL_WOKEN;
-                        });
+        loop = new Loop(name, clock, _ -> {
+            DiskIo.run(this::writeIfRequested);
+            return Loop.UNTIL_WOKEN;
+        });
     }
 
     /** Requests a write that starts after this call. Does not block, and is ignored after close. */
@@ -79,15 +75,14 @@ public final class BackgroundWriter implements AutoCloseable {
     }
 
     /**
-     * Completes the requested write, but waits only a few seconds for a hung disk. A failure is
-     * logged instead of thrown.
+     * Completes the requested write, but waits only a few seconds for a hung disk. A failure is logged instead of
+     * thrown.
      */
     public void flush() {
-        var task =
-                new FutureTask<>(() -> {
-                    writeIfRequested();
-                    return true;
-                });
+        var task = new FutureTask<>(() -> {
+            writeIfRequested();
+            return true;
+        });
         DiskIo.EXECUTOR.execute(task);
         try {
             task.get(FLUSH_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);

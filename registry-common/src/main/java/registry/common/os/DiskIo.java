@@ -11,20 +11,19 @@ import org.jspecify.annotations.Nullable;
 /**
  * Moves disk operations from virtual threads to platform threads.
  *
- * <p>A virtual thread pins its carrier thread while it is blocked in a file operation or in native
- * code, and there is normally only one carrier per CPU. Without this class, two writes to a hung
- * disk would stop all health checks, HTTP requests and RPCs on a host with two CPUs.
+ * <p>A virtual thread pins its carrier thread while it is blocked in a file operation or in native code, and there is
+ * normally only one carrier per CPU. Without this class, two writes to a hung disk would stop all health checks, HTTP
+ * requests and RPCs on a host with two CPUs.
  */
 public final class DiskIo {
     /** Runs each task on a platform thread. Threads are created on demand and exit when idle. */
-    public static final Executor EXECUTOR =
-            new ThreadPoolExecutor(
-                    0,
-                    Integer.MAX_VALUE,
-                    10,
-                    TimeUnit.SECONDS,
-                    new SynchronousQueue<>(),
-                    Thread.ofPlatform().name("disk-io").daemon().factory());
+    public static final Executor EXECUTOR = new ThreadPoolExecutor(
+            0,
+            Integer.MAX_VALUE,
+            10,
+            TimeUnit.SECONDS,
+            new SynchronousQueue<>(),
+            Thread.ofPlatform().name("disk-io").daemon().factory());
 
     /** A disk operation with a result. */
     public interface Operation<T extends @Nullable Object, E extends Exception> {
@@ -39,13 +38,12 @@ public final class DiskIo {
     private DiskIo() {}
 
     /**
-     * Runs the operation on a platform thread and returns its result or rethrows its exception. If
-     * the caller is a platform thread, the operation runs directly. If the caller is a virtual
-     * thread, it waits uninterruptibly for the result.
+     * Runs the operation on a platform thread and returns its result or rethrows its exception. If the caller is a
+     * platform thread, the operation runs directly. If the caller is a virtual thread, it waits uninterruptibly for the
+     * result.
      */
     @SuppressWarnings("unchecked") // The operation can only throw E or an unchecked exception.
-    public static <T extends @Nullable Object, E extends Exception> T call(
-            Operation<T, E> operation) throws E {
+    public static <T extends @Nullable Object, E extends Exception> T call(Operation<T, E> operation) throws E {
         if (!Thread.currentThread().isVirtual()) {
             return operation.call();
         }
@@ -67,10 +65,7 @@ public final class DiskIo {
         }
     }
 
-    /**
-     * Runs an action on a platform thread and waits for it to complete. See {@link #call} for
-     * details.
-     */
+    /** Runs an action on a platform thread and waits for it to complete. See {@link #call} for details. */
     public static <E extends Exception> void run(Action<E> action) throws E {
         DiskIo.<Boolean, E>call(() -> {
             action.run();

@@ -21,9 +21,8 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * File utilities that create directories and atomically replace files. They use fsync so that the
- * changes survive a crash or a power failure. The class also has helpers that open files, delete
- * directory trees and format I/O errors.
+ * File utilities that create directories and atomically replace files. They use fsync so that the changes survive a
+ * crash or a power failure. The class also has helpers that open files, delete directory trees and format I/O errors.
  */
 public final class DurableFiles {
     private DurableFiles() {}
@@ -51,32 +50,27 @@ public final class DurableFiles {
     }
 
     /**
-     * Atomically replaces a file and creates its directory if necessary. After a crash, the file
-     * has either the old or the new content. Only the owner can read the file.
+     * Atomically replaces a file and creates its directory if necessary. After a crash, the file has either the old or
+     * the new content. Only the owner can read the file.
      */
     public static void replace(Path file, byte[] content) throws IOException {
         replace(file, content, PrivateFiles.OWNER_ONLY);
     }
 
     /** Replaces a file like {@link #replace(Path, byte[])}, with the given permissions. */
-    public static void replace(Path file, byte[] content, FileAttribute<?> permissions)
-            throws IOException {
+    public static void replace(Path file, byte[] content, FileAttribute<?> permissions) throws IOException {
         DiskIo.run(() -> writeAndRename(file, content, permissions));
     }
 
-    private static void writeAndRename(Path file, byte[] content, FileAttribute<?> permissions)
-            throws IOException {
+    private static void writeAndRename(Path file, byte[] content, FileAttribute<?> permissions) throws IOException {
         Path parent = file.toAbsolutePath().getParent();
         if (parent != null) {
             createDurably(parent);
         }
         Path temporary = file.resolveSibling(file.getFileName() + ".new");
         Files.deleteIfExists(temporary);
-        try (var channel =
-                FileChannel.open(
-                        temporary,
-                        Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-                        permissions)) {
+        try (var channel = FileChannel.open(
+                temporary, Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE), permissions)) {
             ByteBuffer buffer = ByteBuffer.wrap(content);
             while (buffer.hasRemaining()) {
                 channel.write(buffer);
@@ -94,8 +88,8 @@ public final class DurableFiles {
     }
 
     /**
-     * Fsyncs a finished file and renames it within its directory. After a crash, the target has
-     * either its old or the new content.
+     * Fsyncs a finished file and renames it within its directory. After a crash, the target has either its old or the
+     * new content.
      */
     public static void rename(Path source, Path target) throws IOException {
         try (var channel = FileChannel.open(source, StandardOpenOption.WRITE)) {
@@ -106,8 +100,8 @@ public final class DurableFiles {
     }
 
     /**
-     * Opens a file for reading. A directory is rejected here, because the JDK would fail on the
-     * first read with a message that lacks the path.
+     * Opens a file for reading. A directory is rejected here, because the JDK would fail on the first read with a
+     * message that lacks the path.
      */
     public static InputStream open(Path file) throws IOException {
         if (Files.isDirectory(file)) {
@@ -117,8 +111,8 @@ public final class DurableFiles {
     }
 
     /**
-     * Returns an error message for an exception. If the exception refers to a file, the message has
-     * the form {@code path: reason}. Otherwise it contains only the reason.
+     * Returns an error message for an exception. If the exception refers to a file, the message has the form
+     * {@code path: reason}. Otherwise it contains only the reason.
      */
     public static String explain(Exception cause) {
         return cause instanceof FileSystemException e && e.getFile() != null
@@ -127,9 +121,9 @@ public final class DurableFiles {
     }
 
     /**
-     * Returns the reason for a failure, such as "permission denied". The reason normally omits the
-     * file name. For an {@code UncheckedIOException}, however, this method returns the result of
-     * {@link #explain} for the cause, which may include the file name.
+     * Returns the reason for a failure, such as "permission denied". The reason normally omits the file name. For an
+     * {@code UncheckedIOException}, however, this method returns the result of {@link #explain} for the cause, which
+     * may include the file name.
      */
     public static String reason(Exception cause) {
         return switch (cause) {

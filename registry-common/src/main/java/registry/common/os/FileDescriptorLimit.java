@@ -7,15 +7,15 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Divides the process's file descriptors among its ports. Clients must not use up all descriptors,
- * because the agent exits if its database cannot open a file.
+ * Divides the process's file descriptors among its ports. Clients must not use up all descriptors, because the agent
+ * exits if its database cannot open a file.
  */
 public final class FileDescriptorLimit {
     private static final Pattern LIMIT = Pattern.compile("(?m)^Max open files\\s+(\\d+)");
 
     /**
-     * The number of descriptors reserved for the process's own files. On a small server, the jars
-     * and the database use about 80.
+     * The number of descriptors reserved for the process's own files. On a small server, the jars and the database use
+     * about 80.
      */
     private static final int RESERVED = 128;
 
@@ -31,8 +31,8 @@ public final class FileDescriptorLimit {
     }
 
     /**
-     * Returns the soft limit on open files, or {@code Integer.MAX_VALUE} if the limit is unknown.
-     * See proc_pid_limits(5).
+     * Returns the soft limit on open files, or {@code Integer.MAX_VALUE} if the limit is unknown. See
+     * proc_pid_limits(5).
      */
     private static int limit() {
         try {

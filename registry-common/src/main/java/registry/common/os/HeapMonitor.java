@@ -12,17 +12,17 @@ import org.jspecify.annotations.Nullable;
 import registry.common.task.Clock;
 
 /**
- * Measures the live data in the heap. Only a full collection gives the exact size, and it pauses
- * the process. This class therefore requests one only if the old generation, including its garbage,
- * exceeds the limit in question. All sizes are in bytes. This class is thread-safe.
+ * Measures the live data in the heap. Only a full collection gives the exact size, and it pauses the process. This
+ * class therefore requests one only if the old generation, including its garbage, exceeds the limit in question. All
+ * sizes are in bytes. This class is thread-safe.
  */
 public final class HeapMonitor {
     /**
      * The usage of the old generation.
      *
      * @param used the current usage, including the survivors of young collections
-     * @param collected the usage after the last collection of the old generation. G1 collects it in
-     *     parts, so this can include garbage.
+     * @param collected the usage after the last collection of the old generation. G1 collects it in parts, so this can
+     *     include garbage.
      */
     public record OldGenUsage(long used, long collected) {}
 
@@ -30,14 +30,14 @@ public final class HeapMonitor {
     public record Measurement(long live, long endNanos, long pauseNanos) {}
 
     /**
-     * The time between the collections of a heap that stays full, as a multiple of the last pause.
-     * They therefore take at most 2% of the time.
+     * The time between the collections of a heap that stays full, as a multiple of the last pause. They therefore take
+     * at most 2% of the time.
      */
     public static final int PAUSE_FACTOR = 50;
 
     /**
-     * The advice for a heap that is too small. It names no size, because the heap defaults to half
-     * of the memory, and a much larger one would leave too little for the rest of the process.
+     * The advice for a heap that is too small. It names no size, because the heap defaults to half of the memory, and a
+     * much larger one would leave too little for the rest of the process.
      */
     public static final String ADVICE = "add memory, or raise REGISTRY_HEAP if memory is free";
 
@@ -45,13 +45,12 @@ public final class HeapMonitor {
     private static final long RESERVE_BYTES = 24 << 20;
 
     private static final Runtime JVM = Runtime.getRuntime();
-    private static final HeapMonitor PROCESS =
-            new HeapMonitor(
-                    JVM.maxMemory() - RESERVE_BYTES,
-                    () -> JVM.totalMemory() - JVM.freeMemory(),
-                    HeapMonitor::readOldGen,
-                    System::gc,
-                    Clock.SYSTEM);
+    private static final HeapMonitor PROCESS = new HeapMonitor(
+            JVM.maxMemory() - RESERVE_BYTES,
+            () -> JVM.totalMemory() - JVM.freeMemory(),
+            HeapMonitor::readOldGen,
+            System::gc,
+            Clock.SYSTEM);
 
     private final long max;
     private final LongSupplier used;
@@ -72,12 +71,7 @@ public final class HeapMonitor {
      * @param max the capacity for live data
      * @param used supplies the usage of the whole heap, in bytes; must be cheap to call
      */
-    public HeapMonitor(
-            long max,
-            LongSupplier used,
-            Supplier<OldGenUsage> old,
-            Runnable collection,
-            Clock clock) {
+    public HeapMonitor(long max, LongSupplier used, Supplier<OldGenUsage> old, Runnable collection, Clock clock) {
         this.max = max;
         this.used = used;
         this.old = old;
@@ -90,14 +84,15 @@ public final class HeapMonitor {
     }
 
     private static OldGenUsage readOldGen() {
-        List<MemoryPoolMXBean> pools =
-                ManagementFactory.getMemoryPoolMXBeans().stream()
-                        .filter(pool -> pool.getType() == MemoryType.HEAP)
-                        .filter(pool -> !pool.getName().toLowerCase(Locale.ROOT).contains("eden"))
-                        .toList();
+        List<MemoryPoolMXBean> pools = ManagementFactory.getMemoryPoolMXBeans().stream()
+                .filter(pool -> pool.getType() == MemoryType.HEAP)
+                .filter(pool -> !pool.getName().toLowerCase(Locale.ROOT).contains("eden"))
+                .toList();
         return new OldGenUsage(
                 pools.stream().mapToLong(pool -> pool.getUsage().getUsed()).sum(),
-                pools.stream().mapToLong(pool -> pool.getCollectionUsage().getUsed()).sum());
+                pools.stream()
+                        .mapToLong(pool -> pool.getCollectionUsage().getUsed())
+                        .sum());
     }
 
     /** Returns the capacity for live data. */
@@ -106,8 +101,8 @@ public final class HeapMonitor {
     }
 
     /**
-     * Estimates the live data as a percentage of {@link #max()}, without requesting a collection.
-     * Returns 0 while less than a quarter of the heap is in use.
+     * Estimates the live data as a percentage of {@link #max()}, without requesting a collection. Returns 0 while less
+     * than a quarter of the heap is in use.
      */
     public int percent() {
         if (used.getAsLong() < max / 4) {
@@ -118,17 +113,17 @@ public final class HeapMonitor {
     }
 
     /**
-     * Returns whether the live data on the heap exceeds {@code limit} bytes. If the last
-     * measurement is outdated, this method may run a full garbage collection. The result can miss a
-     * sixteenth of this heap and the young generation, so it says nothing about a smaller heap.
+     * Returns whether the live data on the heap exceeds {@code limit} bytes. If the last measurement is outdated, this
+     * method may run a full garbage collection. The result can miss a sixteenth of this heap and the young generation,
+     * so it says nothing about a smaller heap.
      */
     public boolean checkExceeds(long limit) {
         return used.getAsLong() > limit && measure(limit);
     }
 
     /**
-     * Returns whether the live data and {@code extraBytes} exceed five sixths of {@link #max()},
-     * measured as in {@link #checkExceeds}.
+     * Returns whether the live data and {@code extraBytes} exceed five sixths of {@link #max()}, measured as in
+     * {@link #checkExceeds}.
      */
     public boolean checkNearlyFull(long extraBytes) {
         return checkExceeds(max / 6 * 5 - extraBytes);
@@ -138,21 +133,16 @@ public final class HeapMonitor {
         long tenured = old.get().used;
         live = Math.min(live, tenured);
         boolean uncertain =
-                live <= limit
-                        ? tenured > limit && tenured - live > max / 16
-                        : isOutdated(last, PAUSE_FACTOR);
+                live <= limit ? tenured > limit && tenured - live > max / 16 : isOutdated(last, PAUSE_FACTOR);
         if (uncertain) {
             collect();
         }
         return live > limit;
     }
 
-    /**
-     * Returns whether a measurement is missing, or older than {@code pauses} times its duration.
-     */
+    /** Returns whether a measurement is missing, or older than {@code pauses} times its duration. */
     public boolean isOutdated(@Nullable Measurement measurement, int pauses) {
-        return measurement == null
-                || clock.nanos() - measurement.endNanos >= pauses * measurement.pauseNanos;
+        return measurement == null || clock.nanos() - measurement.endNanos >= pauses * measurement.pauseNanos;
     }
 
     /** Runs a full garbage collection, and returns its result. */
@@ -182,8 +172,8 @@ public final class HeapMonitor {
     }
 
     /**
-     * Returns a setting, such as {@code REGISTRY_HEAP=128m}, with which {@link #max()} exceeds the
-     * given size. Its value is a multiple of 64 MB.
+     * Returns a setting, such as {@code REGISTRY_HEAP=128m}, with which {@link #max()} exceeds the given size. Its
+     * value is a multiple of 64 MB.
      */
     public static String settingWithCapacity(long bytes) {
         return "REGISTRY_HEAP=" + (((bytes + RESERVE_BYTES) >> 26) + 1) * 64 + "m";

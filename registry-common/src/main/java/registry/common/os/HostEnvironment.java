@@ -12,8 +12,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Undoes side effects of the launcher script and the JVM. This class restores the process name, and
- * gives child processes the original environment and open file limit.
+ * Undoes side effects of the launcher script and the JVM. This class restores the process name, and gives child
+ * processes the original environment and open file limit.
  */
 public final class HostEnvironment {
     /** The prefix of the variables that {@code for_java} in {@code launcher.sh} saves. */
@@ -22,8 +22,8 @@ public final class HostEnvironment {
     private HostEnvironment() {}
 
     /**
-     * Changes the process name and command line, so that {@code ps} and {@code pidof} show the
-     * launcher's name, path and arguments instead of the JVM's.
+     * Changes the process name and command line, so that {@code ps} and {@code pidof} show the launcher's name, path
+     * and arguments instead of the JVM's.
      */
     public static void setProcessName(Class<?> main) {
         String name = System.getProperty("registry.command", "java");
@@ -35,9 +35,8 @@ public final class HostEnvironment {
                 return;
             }
             byte[] path = System.getProperty("registry.launcher", name).getBytes(UTF_8);
-            String command =
-                    new String(path, ISO_8859_1)
-                            + java.substring(mainClassOffset + main.getName().length());
+            String command = new String(path, ISO_8859_1)
+                    + java.substring(mainClassOffset + main.getName().length());
             String stat = Files.readString(Path.of("/proc/self/stat"), ISO_8859_1);
             // This is the arg_start field; see proc(5).
             String start = stat.substring(stat.lastIndexOf(')') + 2).split(" ")[45];
@@ -53,24 +52,23 @@ public final class HostEnvironment {
     }
 
     /**
-     * Configures a child process to use the original environment and open file limit. These are the
-     * values from before the launcher script and the JVM changed them.
+     * Configures a child process to use the original environment and open file limit. These are the values from before
+     * the launcher script and the JVM changed them.
      */
     public static ProcessBuilder restore(ProcessBuilder process) {
         Map<String, String> environment = process.environment();
         environment.remove("PWD"); // PWD was added by the launcher's shell.
-        Map.copyOf(environment)
-                .forEach((name, value) -> {
-                    if (name.startsWith(SAVED_VARIABLE_PREFIX)) {
-                        environment.remove(name);
-                        String originalName = name.substring(SAVED_VARIABLE_PREFIX.length());
-                        if (value.isEmpty()) {
-                            environment.remove(originalName);
-                        } else {
-                            environment.put(originalName, value.substring(1));
-                        }
-                    }
-                });
+        Map.copyOf(environment).forEach((name, value) -> {
+            if (name.startsWith(SAVED_VARIABLE_PREFIX)) {
+                environment.remove(name);
+                String originalName = name.substring(SAVED_VARIABLE_PREFIX.length());
+                if (value.isEmpty()) {
+                    environment.remove(originalName);
+                } else {
+                    environment.put(originalName, value.substring(1));
+                }
+            }
+        });
         String files = System.getProperty("registry.files", "");
         if (!files.isEmpty()) {
             var first = Stream.of("/bin/sh", "-c", "ulimit -Sn $0; unset PWD; exec \"$@\"", files);
@@ -80,12 +78,11 @@ public final class HostEnvironment {
     }
 
     /**
-     * Makes this JVM start processes with {@code fork}, unless the user has chosen a mechanism. The
-     * JDK fixes the mechanism at the first process start or call of {@link System#getenv}, so this
-     * method must run before both.
+     * Makes this JVM start processes with {@code fork}, unless the user has chosen a mechanism. The JDK fixes the
+     * mechanism at the first process start or call of {@link System#getenv}, so this method must run before both.
      *
-     * <p>The default mechanism runs the JDK's {@code jspawnhelper}, which fails once Java has been
-     * updated on disk. Forking needs no helper, but stalls the JVM in proportion to its memory.
+     * <p>The default mechanism runs the JDK's {@code jspawnhelper}, which fails once Java has been updated on disk.
+     * Forking needs no helper, but stalls the JVM in proportion to its memory.
      */
     public static void startProcessesByForking() {
         System.getProperties().putIfAbsent("jdk.lang.Process.launchMechanism", "FORK");
@@ -94,7 +91,8 @@ public final class HostEnvironment {
     /** Returns an ID that changes when the host reboots, or empty if there is none. */
     public static Optional<String> bootId() {
         try {
-            String id = Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
+            String id =
+                    Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
             return id.isEmpty() ? Optional.empty() : Optional.of(id);
         } catch (IOException e) {
             return Optional.empty();

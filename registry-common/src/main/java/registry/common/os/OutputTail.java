@@ -8,8 +8,7 @@ import java.util.Arrays;
 import registry.common.util.ByteArrays;
 
 /**
- * A bounded buffer that retains the most recent bytes written to it and discards older ones. This
- * class is thread-safe.
+ * A bounded buffer that retains the most recent bytes written to it and discards older ones. This class is thread-safe.
  */
 public final class OutputTail {
     private final int limit;
@@ -25,24 +24,21 @@ public final class OutputTail {
     }
 
     /**
-     * Starts and returns a thread that reads the stream to its end. For a pipe, the thread keeps
-     * running until every process that can write to the pipe has closed it. It is a platform
-     * thread, because a virtual thread would keep its carrier while it reads a pipe.
+     * Starts and returns a thread that reads the stream to its end. For a pipe, the thread keeps running until every
+     * process that can write to the pipe has closed it. It is a platform thread, because a virtual thread would keep
+     * its carrier while it reads a pipe.
      */
     public Thread read(InputStream in) {
-        return Thread.ofPlatform()
-                .name("command-output")
-                .daemon()
-                .start(() -> {
-                    byte[] buffer = new byte[4096];
-                    try (in) {
-                        for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
-                            write(buffer, n);
-                        }
-                    } catch (IOException e) {
-                        // The pipe was closed because the process was killed.
-                    }
-                });
+        return Thread.ofPlatform().name("command-output").daemon().start(() -> {
+            byte[] buffer = new byte[4096];
+            try (in) {
+                for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
+                    write(buffer, n);
+                }
+            } catch (IOException e) {
+                // The pipe was closed because the process was killed.
+            }
+        });
     }
 
     /** Appends the first {@code length} bytes. */
@@ -60,10 +56,7 @@ public final class OutputTail {
         return total;
     }
 
-    /**
-     * Returns the retained bytes as UTF-8 text. Omits the first character if truncation has split
-     * it.
-     */
+    /** Returns the retained bytes as UTF-8 text. Omits the first character if truncation has split it. */
     public synchronized String text() {
         int start = 0;
         while (total > limit && start < Math.min(3, limit) && (last[start] & 0xC0) == 0x80) {
@@ -74,8 +67,6 @@ public final class OutputTail {
 
     /** Returns {@link #text}, preceded by Consul's note if any bytes were discarded. */
     public synchronized String textWithTruncationNote() {
-        return total <= limit
-                ? text()
-                : "Captured " + limit + " of " + total + " bytes\n...\n" + text();
+        return total <= limit ? text() : "Captured " + limit + " of " + total + " bytes\n...\n" + text();
     }
 }

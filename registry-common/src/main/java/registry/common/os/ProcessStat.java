@@ -15,9 +15,7 @@ record ProcessStat(String state, long session, int threads) {
             String stat = Files.readString(Path.of("/proc/" + process.pid() + "/stat"), ISO_8859_1);
             // Field 2 is the name, which can contain spaces and parentheses.
             String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
-            return Optional.of(
-                    new ProcessStat(
-                            fields[0], Long.parseLong(fields[3]), Integer.parseInt(fields[17])));
+            return Optional.of(new ProcessStat(fields[0], Long.parseLong(fields[3]), Integer.parseInt(fields[17])));
         } catch (IOException e) {
             return Optional.empty();
         }

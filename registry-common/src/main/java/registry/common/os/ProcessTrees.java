@@ -12,13 +12,14 @@ public final class ProcessTrees {
     private ProcessTrees() {}
 
     /**
-     * Sends SIGTERM to the processes and their descendants, and kills those that remain after a
-     * shared grace period. Blocks until then or until all have exited, and ignores interrupts.
+     * Sends SIGTERM to the processes and their descendants, and kills those that remain after a shared grace period.
+     * Blocks until then or until all have exited, and ignores interrupts.
      *
      * @return whether all processes exited within the grace period
      */
     public static boolean terminate(List<ProcessHandle> roots, Duration gracePeriod) {
-        List<ProcessHandle> processes = roots.stream().flatMap(ProcessTrees::tree).toList();
+        List<ProcessHandle> processes =
+                roots.stream().flatMap(ProcessTrees::tree).toList();
         processes.forEach(ProcessHandle::destroy);
         // A script can exit immediately, while the program that it started is still cleaning up.
         CompletableFuture<?>[] exits =

@@ -12,26 +12,23 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Installs signal handlers through {@code sun.misc.Signal}. That class is accessed by reflection
- * because a direct reference causes a javac warning that cannot be suppressed. The build treats
- * warnings as errors.
+ * Installs signal handlers through {@code sun.misc.Signal}. That class is accessed by reflection because a direct
+ * reference causes a javac warning that cannot be suppressed. The build treats warnings as errors.
  */
 public final class SignalHandler {
     /**
-     * The signals that the JVM does not handle if the parent process set them to be ignored. For
-     * example, {@code nohup} ignores SIGHUP, and a shell script ignores SIGINT for its background
-     * jobs. The JVM accepts a new handler for such a signal but does not register that handler with
-     * the kernel.
+     * The signals that the JVM does not handle if the parent process set them to be ignored. For example, {@code nohup}
+     * ignores SIGHUP, and a shell script ignores SIGINT for its background jobs. The JVM accepts a new handler for such
+     * a signal but does not register that handler with the kernel.
      */
     private static final Set<String> LEFT_IGNORED = Set.of("HUP", "INT", "TERM");
 
     /**
      * A spare signal that the process does not otherwise use and that is ignored by default.
      *
-     * <p>This class uses the spare signal to install a handler for a signal in {@link
-     * #LEFT_IGNORED}. The handler is temporarily installed for the spare signal, so that the JVM
-     * registers the handler with the kernel. That registration is then copied to the ignored signal
-     * with {@code sigaction}.
+     * <p>This class uses the spare signal to install a handler for a signal in {@link #LEFT_IGNORED}. The handler is
+     * temporarily installed for the spare signal, so that the JVM registers the handler with the kernel. That
+     * registration is then copied to the ignored signal with {@code sigaction}.
      */
     private static final String SPARE = "URG";
 
@@ -41,9 +38,8 @@ public final class SignalHandler {
     private SignalHandler() {}
 
     /**
-     * Runs {@code action} on a JVM thread whenever the signal arrives, even if the signal was
-     * ignored at startup. Runs never overlap. Signals that arrive while the action is running are
-     * coalesced into one more run.
+     * Runs {@code action} on a JVM thread whenever the signal arrives, even if the signal was ignored at startup. Runs
+     * never overlap. Signals that arrive while the action is running are coalesced into one more run.
      *
      * @param signal the name without the SIG prefix, such as {@code HUP}
      * @throws ReflectiveOperationException if the JVM cannot handle the signal
@@ -52,19 +48,18 @@ public final class SignalHandler {
     public static void install(String signal, Runnable action) throws ReflectiveOperationException {
         var pending = new AtomicBoolean();
         var running = new Object();
-        Object handler =
-                Proxy.newProxyInstance(
-                        SignalHandler.class.getClassLoader(),
-                        new Class<?>[] {Class.forName("sun.misc.SignalHandler")},
-                        (proxy, method, arguments) -> {
-                            if (method.getName().equals("handle") && !pending.getAndSet(true)) {
-                                synchronized (running) {
-                                    pending.set(false);
-                                    action.run();
-                                }
-                            }
-                            return null;
-                        });
+        Object handler = Proxy.newProxyInstance(
+                SignalHandler.class.getClassLoader(),
+                new Class<?>[] {Class.forName("sun.misc.SignalHandler")},
+                (proxy, method, arguments) -> {
+                    if (method.getName().equals("handle") && !pending.getAndSet(true)) {
+                        synchronized (running) {
+                            pending.set(false);
+                            action.run();
+                        }
+                    }
+                    return null;
+                });
         if (replace(signal, handler) == ignoreHandler() && LEFT_IGNORED.contains(signal)) {
             Object previous = replace(SPARE, handler);
             copyAction(number(SPARE), number(signal));
@@ -77,8 +72,7 @@ public final class SignalHandler {
      *
      * @param handler a handler that this method returned earlier, or null to ignore the signal
      */
-    public static Object replace(String signal, @Nullable Object handler)
-            throws ReflectiveOperationException {
+    public static Object replace(String signal, @Nullable Object handler) throws ReflectiveOperationException {
         Class<?> handlers = Class.forName("sun.misc.SignalHandler");
         return signalClass()
                 .getMethod("handle", signalClass(), handlers)
@@ -113,8 +107,7 @@ public final class SignalHandler {
             }
         } catch (Throwable e) {
             throw new ReflectiveOperationException(
-                    "failed to install a handler for a signal that the process currently ignores",
-                    e);
+                    "failed to install a handler for a signal that the process currently ignores", e);
         }
     }
 }

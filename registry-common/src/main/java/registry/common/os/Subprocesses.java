@@ -12,19 +12,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Starts and kills the commands that users configure. If {@code setsid} is available, a command
- * runs in a new session, so that its whole process group can be killed.
+ * Starts and kills the commands that users configure. If {@code setsid} is available, a command runs in a new session,
+ * so that its whole process group can be killed.
  *
- * <p>A command does not start while a killed run with the same <em>key</em> has {@link Survivors}.
- * The key is the command line, without any parts that change from run to run.
+ * <p>A command does not start while a killed run with the same <em>key</em> has {@link Survivors}. The key is the
+ * command line, without any parts that change from run to run.
  */
 public final class Subprocesses {
     private static final Logger log = LoggerFactory.getLogger(Subprocesses.class);
     private static final File DEV_NULL = new File("/dev/null");
 
     /**
-     * Whether {@code setsid} from util-linux is available. Without it, a timeout kills the
-     * command's descendants but misses orphaned processes.
+     * Whether {@code setsid} from util-linux is available. Without it, a timeout kills the command's descendants but
+     * misses orphaned processes.
      */
     private static final boolean HAS_SETSID = Files.isExecutable(Path.of("/usr/bin/setsid"));
 
@@ -37,17 +37,16 @@ public final class Subprocesses {
     private Subprocesses() {}
 
     /**
-     * Runs a command, and collects its stdout and stderr in {@code output}. A timeout or an
-     * interrupt kills the command.
+     * Runs a command, and collects its stdout and stderr in {@code output}. A timeout or an interrupt kills the
+     * command.
      *
-     * <p>If an earlier run could not be killed, first waits until it exits or has run for {@code timeout}. That run
-     * may be healthy, because editing a check also kills its command.
+     * <p>If an earlier run could not be killed, first waits until it exits or has run for {@code timeout}. That run may
+     * be healthy, because editing a check also kills its command.
      *
      * @return the exit status, or empty after a timeout
      * @throws IOException for the same reasons as {@link #start}
      */
-    public static OptionalInt run(
-            List<String> key, ProcessBuilder command, Duration timeout, OutputTail output)
+    public static OptionalInt run(List<String> key, ProcessBuilder command, Duration timeout, OutputTail output)
             throws IOException, InterruptedException {
         SURVIVORS.requireNone(key, timeout);
         Process process = DiskIo.call(command.redirectErrorStream(true)::start);
@@ -76,8 +75,7 @@ public final class Subprocesses {
      * @throws StillRunningException if an earlier run could not be killed
      * @throws IOException if the command cannot be started for another reason
      */
-    public static Process start(List<String> key, ProcessBuilder command)
-            throws IOException, InterruptedException {
+    public static Process start(List<String> key, ProcessBuilder command) throws IOException, InterruptedException {
         SURVIVORS.requireNone(key, Duration.ZERO);
         return DiskIo.call(command::start);
     }
@@ -98,9 +96,9 @@ public final class Subprocesses {
     }
 
     /**
-     * Verifies that an executable exists, searching {@code PATH} if the name contains no slash.
-     * Checking in advance gives a precise error if the executable cannot be run. Otherwise, {@code
-     * setsid} would report only a generic failure.
+     * Verifies that an executable exists, searching {@code PATH} if the name contains no slash. Checking in advance
+     * gives a precise error if the executable cannot be run. Otherwise, {@code setsid} would report only a generic
+     * failure.
      *
      * @throws IOException with Go's message if the file does not exist or is not executable
      */
@@ -126,8 +124,8 @@ public final class Subprocesses {
     }
 
     /**
-     * Kills the process, its descendants and the session that it leads, without waiting for them.
-     * If the process has already exited, kills only its group, and ignores any surviving daemons.
+     * Kills the process, its descendants and the session that it leads, without waiting for them. If the process has
+     * already exited, kills only its group, and ignores any surviving daemons.
      */
     public static void kill(List<String> key, Process process) {
         kill(key, process, System.nanoTime());
@@ -141,10 +139,9 @@ public final class Subprocesses {
         List<ProcessHandle> others = new ArrayList<>(process.descendants().toList());
         killGroup(process);
         ProcessHandle.allProcesses()
-                .filter(other ->
-                        ProcessStat.of(other)
-                                .filter(stat -> stat.session() == process.pid())
-                                .isPresent())
+                .filter(other -> ProcessStat.of(other)
+                        .filter(stat -> stat.session() == process.pid())
+                        .isPresent())
                 .forEach(others::add);
         others.forEach(ProcessHandle::destroyForcibly);
         SURVIVORS.add(key, process, others, startNanos);

@@ -10,8 +10,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The processes that are still running after an attempt to kill them. Such a process belongs to
- * another user, as with {@code sudo}, or is blocked in the kernel, as on a hung file system.
+ * The processes that are still running after an attempt to kill them. Such a process belongs to another user, as with
+ * {@code sudo}, or is blocked in the kernel, as on a hung file system.
  *
  * <p>This class is thread-safe.
  */
@@ -72,11 +72,10 @@ final class Survivors {
         while (!run.isOverdue(runTimeout) && !run.runningPids().isEmpty()) {
             Thread.sleep(POLL_INTERVAL);
         }
-        String pids =
-                run.runningPids().stream()
-                        .limit(MAX_REPORTED_PIDS)
-                        .map(String::valueOf)
-                        .collect(Collectors.joining(","));
+        String pids = run.runningPids().stream()
+                .limit(MAX_REPORTED_PIDS)
+                .map(String::valueOf)
+                .collect(Collectors.joining(","));
         if (pids.isEmpty()) {
             return;
         }

@@ -1,8 +1,8 @@
 package registry.common.os;
 
 /**
- * Socket and file errors that have no exception type of their own and can be recognized only by
- * their message. The C library translates most of these messages, so the launcher selects English.
+ * Socket and file errors that have no exception type of their own and can be recognized only by their message. The C
+ * library translates most of these messages, so the launcher selects English.
  */
 public enum SystemError {
     ADDRESS_IN_USE("Address already in use"),

@@ -19,8 +19,8 @@ import registry.common.os.Libc;
 
 /**
  * Implements systemd's notification protocol, sd_notify(3), which sends datagrams to the socket in
- * {@code NOTIFY_SOCKET}. The JDK has no Unix datagram sockets, so this class calls the C library.
- * No native code is loaded if the variable is unset. This class is thread-safe.
+ * {@code NOTIFY_SOCKET}. The JDK has no Unix datagram sockets, so this class calls the C library. No native code is
+ * loaded if the variable is unset. This class is thread-safe.
  */
 public final class SystemdNotifier {
     private static final int AF_UNIX = 1;
@@ -48,8 +48,7 @@ public final class SystemdNotifier {
     /**
      * Creates a notifier.
      *
-     * @param environment the source of {@code NOTIFY_SOCKET}, {@code WATCHDOG_USEC} and {@code
-     *     WATCHDOG_PID}
+     * @param environment the source of {@code NOTIFY_SOCKET}, {@code WATCHDOG_USEC} and {@code WATCHDOG_PID}
      * @param warnings the consumer that receives one message if notifications fail permanently
      */
     public SystemdNotifier(Map<String, String> environment, long pid, Consumer<String> warnings) {
@@ -61,8 +60,7 @@ public final class SystemdNotifier {
         }
         address = path.length >= MAX_PATH ? new byte[0] : path;
         String watched = environment.getOrDefault("WATCHDOG_PID", Long.toString(pid));
-        watchdogNanos =
-                watched.equals(Long.toString(pid)) ? period(environment.get("WATCHDOG_USEC")) : 0;
+        watchdogNanos = watched.equals(Long.toString(pid)) ? period(environment.get("WATCHDOG_USEC")) : 0;
     }
 
     /** Returns a notifier that uses the environment of this process. */
@@ -89,12 +87,10 @@ public final class SystemdNotifier {
     }
 
     /**
-     * Tells systemd that the service is alive. Call this method at least three times per {@link
-     * #watchdog} timeout.
+     * Tells systemd that the service is alive. Call this method at least three times per {@link #watchdog} timeout.
      *
-     * <p>The first call sends {@code READY=1}. If sending fails, the next call retries. After that,
-     * a call sends a watchdog keep-alive if more than a third of the timeout has passed since the
-     * previous keep-alive.
+     * <p>The first call sends {@code READY=1}. If sending fails, the next call retries. After that, a call sends a
+     * watchdog keep-alive if more than a third of the timeout has passed since the previous keep-alive.
      */
     public synchronized void alive() {
         long now = System.nanoTime();
@@ -105,10 +101,7 @@ public final class SystemdNotifier {
         }
     }
 
-    /**
-     * Sets the status line that {@code systemctl status} shows. An unchanged line is not sent
-     * again.
-     */
+    /** Sets the status line that {@code systemctl status} shows. An unchanged line is not sent again. */
     public synchronized void status(String text) {
         String line = text.replace('\n', ' ');
         if (!line.equals(status) && send("STATUS=" + line)) {
@@ -116,9 +109,7 @@ public final class SystemdNotifier {
         }
     }
 
-    /**
-     * Reports that a configuration reload has started. The caller must then call {@link #reloaded}.
-     */
+    /** Reports that a configuration reload has started. The caller must then call {@link #reloaded}. */
     public void reloading() {
         // System.nanoTime is CLOCK_MONOTONIC on Linux.
         send("RELOADING=1\nMONOTONIC_USEC=" + System.nanoTime() / 1000);
@@ -134,17 +125,15 @@ public final class SystemdNotifier {
     }
 
     /**
-     * Sends a message. Returns false after a temporary failure, for example while systemd restarts,
-     * so that the caller can retry. Returns true without sending if notifications are disabled or
-     * have failed permanently.
+     * Sends a message. Returns false after a temporary failure, for example while systemd restarts, so that the caller
+     * can retry. Returns true without sending if notifications are disabled or have failed permanently.
      */
     private synchronized boolean send(String message) {
         if (address.length == 0 || broken) {
             return true;
         }
         try (Arena arena = Arena.ofConfined()) {
-            int descriptor =
-                    (int) Functions.SOCKET.invokeExact(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+            int descriptor = (int) Functions.SOCKET.invokeExact(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
             MemorySegment socketAddress = arena.allocate(PATH_OFFSET + MAX_PATH);
             socketAddress.set(JAVA_SHORT, 0, (short) AF_UNIX);
             MemorySegment.copy(address, 0, socketAddress, JAVA_BYTE, PATH_OFFSET, address.length);
@@ -154,9 +143,7 @@ public final class SystemdNotifier {
             // abstract socket name starts with a NUL byte and has no terminator.
             int length = PATH_OFFSET + address.length + (address[0] == 0 ? 0 : 1);
             long sent =
-                    (long)
-                            Functions.SENDTO.invokeExact(
-                                    descriptor, body, (long) text.length, 0, socketAddress, length);
+                    (long) Functions.SENDTO.invokeExact(descriptor, body, (long) text.length, 0, socketAddress, length);
             int closed = (int) Functions.CLOSE.invokeExact(descriptor);
             return sent >= 0 && closed == 0;
         } catch (Throwable e) {
@@ -167,12 +154,9 @@ public final class SystemdNotifier {
     }
 
     private static final class Functions {
-        static final MethodHandle SOCKET =
-                Libc.function("socket", JAVA_INT, JAVA_INT, JAVA_INT, JAVA_INT);
+        static final MethodHandle SOCKET = Libc.function("socket", JAVA_INT, JAVA_INT, JAVA_INT, JAVA_INT);
         static final MethodHandle SENDTO =
-                Libc.function(
-                        "sendto", JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG, JAVA_INT, ADDRESS,
-                        JAVA_INT);
+                Libc.function("sendto", JAVA_LONG, JAVA_INT, ADDRESS, JAVA_LONG, JAVA_INT, ADDRESS, JAVA_INT);
         static final MethodHandle CLOSE = Libc.function("close", JAVA_INT, JAVA_INT);
     }
 }

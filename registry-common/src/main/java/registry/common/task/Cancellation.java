@@ -3,10 +3,7 @@ package registry.common.task;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A handle that interrupts a request's thread when the client disconnects or the agent shuts down.
- * Thread-safe.
- */
+/** A handle that interrupts a request's thread when the client disconnects or the agent shuts down. Thread-safe. */
 public final class Cancellation {
 
     @GuardedBy("this")
@@ -16,8 +13,8 @@ public final class Cancellation {
     private @Nullable Thread thread;
 
     /**
-     * Makes the current thread the target of cancellation. Interrupts it immediately if the request
-     * is already canceled.
+     * Makes the current thread the target of cancellation. Interrupts it immediately if the request is already
+     * canceled.
      */
     public synchronized void begin() {
         thread = Thread.currentThread();

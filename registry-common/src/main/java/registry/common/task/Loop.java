@@ -14,26 +14,21 @@ import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 
 /**
- * A long-lived background task, written as a {@link Step} that is called repeatedly. The step runs
- * after {@link #start}, after {@link #wake} or {@link #execute}, and when the delay that it last
- * returned has elapsed.
+ * A long-lived background task, written as a {@link Step} that is called repeatedly. The step runs after
+ * {@link #start}, after {@link #wake} or {@link #execute}, and when the delay that it last returned has elapsed.
  *
- * <p>Steps and events never overlap, and each one sees the writes of the previous one. State that
- * only they use therefore needs no lock. An idle loop has no thread. All methods are thread-safe,
- * and only {@link #close} blocks.
+ * <p>Steps and events never overlap, and each one sees the writes of the previous one. State that only they use
+ * therefore needs no lock. An idle loop has no thread. All methods are thread-safe, and only {@link #close} blocks.
  *
- * <p>A step should throw its failures instead of logging them. The loop logs a failure unless it
- * repeats the previous one, and retries after {@link #RETRY_DELAY}. It ignores failures after
- * {@link #close}, which are caused by the shutdown.
+ * <p>A step should throw its failures instead of logging them. The loop logs a failure unless it repeats the previous
+ * one, and retries after {@link #RETRY_DELAY}. It ignores failures after {@link #close}, which are caused by the
+ * shutdown.
  */
 public final class Loop implements Executor, AutoCloseable {
     /** The result of a step that has nothing to do until the loop is woken. */
     public static final Duration UNTIL_WOKEN = ChronoUnit.FOREVER.getDuration();
 
-    /**
-     * The delay after a step has failed or its thread could not be started. A wake-up ends it
-     * early.
-     */
+    /** The delay after a step has failed or its thread could not be started. A wake-up ends it early. */
     public static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
     /** How long {@link #close} waits for an interrupted step, which a hung disk can block. */
@@ -116,8 +111,8 @@ public final class Loop implements Executor, AutoCloseable {
     }
 
     /**
-     * Queues an event and wakes the loop. Events run in order, before the next step. The queue is
-     * unbounded, and the events that have not run when the loop is closed are dropped.
+     * Queues an event and wakes the loop. Events run in order, before the next step. The queue is unbounded, and the
+     * events that have not run when the loop is closed are dropped.
      */
     @Override
     public synchronized void execute(Runnable event) {
@@ -128,8 +123,8 @@ public final class Loop implements Executor, AutoCloseable {
     }
 
     /**
-     * Stops the loop. Interrupts a running step and waits up to a second for it to end. No step
-     * starts after this call. A step may close its own loop.
+     * Stops the loop. Interrupts a running step and waits up to a second for it to end. No step starts after this call.
+     * A step may close its own loop.
      */
     @Override
     public synchronized void close() {
@@ -216,8 +211,7 @@ public final class Loop implements Executor, AutoCloseable {
         }
         lastFailure = failure;
         boolean isBug =
-                e instanceof RuntimeException
-                        && !(e instanceof ApiException || e instanceof UncheckedIOException);
+                e instanceof RuntimeException && !(e instanceof ApiException || e instanceof UncheckedIOException);
         if (isBug) {
             log.error("background task failed unexpectedly: task={}", name, e);
         } else {

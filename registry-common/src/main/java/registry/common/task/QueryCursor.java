@@ -4,20 +4,19 @@ import java.time.Duration;
 import java.util.function.IntFunction;
 
 /**
- * The position of a loop that repeats a blocking query. The loop sends {@link #index}, reports the
- * outcome, and waits for the returned delay. The rules are those of Consul's documentation page
- * "Blocking Queries":
+ * The position of a loop that repeats a blocking query. The loop sends {@link #index}, reports the outcome, and waits
+ * for the returned delay. The rules are those of Consul's documentation page "Blocking Queries":
  *
  * <ol>
  *   <li>The first query has the index 0, so it does not block.
  *   <li>Each later query has the index of the previous response, but at least 1.
- *   <li>After a failure or a lower index, the loop starts again from 0. The cluster may have been
- *       replaced, and a query with the old index would miss its changes.
+ *   <li>After a failure or a lower index, the loop starts again from 0. The cluster may have been replaced, and a query
+ *       with the old index would miss its changes.
  *   <li>Queries that do not advance the index are rate limited.
  * </ol>
  *
- * <p>The loop must apply every response, because a change of permissions can change the body
- * without a higher index. Indexes are unsigned. This class is not thread-safe.
+ * <p>The loop must apply every response, because a change of permissions can change the body without a higher index.
+ * Indexes are unsigned. This class is not thread-safe.
  */
 public final class QueryCursor {
     private final Clock clock;
@@ -33,10 +32,9 @@ public final class QueryCursor {
     /**
      * Creates a cursor for the first query.
      *
-     * @param minInterval the minimum time from the start of a query that did not advance the index
-     *     to the start of the next query
-     * @param backoff returns the delay after the given number of consecutive failures, which is at
-     *     least 1
+     * @param minInterval the minimum time from the start of a query that did not advance the index to the start of the
+     *     next query
+     * @param backoff returns the delay after the given number of consecutive failures, which is at least 1
      */
     public QueryCursor(Clock clock, Duration minInterval, IntFunction<Duration> backoff) {
         this.clock = clock;

@@ -3,10 +3,7 @@ package registry.common.task;
 import java.time.Duration;
 import java.time.Instant;
 
-/**
- * A clock for tests that calls a function instead of sleeping, so that a blocking loop runs without
- * pauses.
- */
+/** A clock for tests that calls a function instead of sleeping, so that a blocking loop runs without pauses. */
 public record SleeplessClock(Clock clock, Sleeper sleeper) implements Clock {
     /** The action that replaces a sleep, such as advancing a {@link VirtualClock}. */
     public interface Sleeper {

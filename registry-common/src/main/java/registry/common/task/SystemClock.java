@@ -16,9 +16,8 @@ import org.slf4j.LoggerFactory;
 final class SystemClock implements Clock {
     private static final Logger log = LoggerFactory.getLogger(Clock.class);
 
-    private static final ScheduledThreadPoolExecutor TIMERS =
-            new ScheduledThreadPoolExecutor(
-                    1, Thread.ofPlatform().name("timers").daemon().factory());
+    private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(
+            1, Thread.ofPlatform().name("timers").daemon().factory());
 
     static {
         TIMERS.setRemoveOnCancelPolicy(true);
@@ -35,12 +34,12 @@ final class SystemClock implements Clock {
     }
 
     static Clock withPlatformThreads() {
-        Executor pool = Executors.newCachedThreadPool(Thread.ofPlatform().daemon().factory());
-        return new SystemClock((name, task) ->
-                pool.execute(() -> {
-                    Thread.currentThread().setName(name);
-                    task.run();
-                }));
+        Executor pool =
+                Executors.newCachedThreadPool(Thread.ofPlatform().daemon().factory());
+        return new SystemClock((name, task) -> pool.execute(() -> {
+            Thread.currentThread().setName(name);
+            task.run();
+        }));
     }
 
     @Override
@@ -61,8 +60,7 @@ final class SystemClock implements Clock {
     @Override
     public Timer after(Duration delay, Runnable task) {
         ScheduledFuture<?> pending =
-                TIMERS.schedule(
-                        () -> runAndLogFailure(task), NANOSECONDS.convert(delay), NANOSECONDS);
+                TIMERS.schedule(() -> runAndLogFailure(task), NANOSECONDS.convert(delay), NANOSECONDS);
         return () -> pending.cancel(false);
     }
 

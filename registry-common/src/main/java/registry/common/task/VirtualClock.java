@@ -11,16 +11,15 @@ import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A clock for tests and simulations. Time passes and tasks run only in {@link #advance}, on the
- * calling thread, so a run is deterministic. A task that blocks also blocks that call.
+ * A clock for tests and simulations. Time passes and tasks run only in {@link #advance}, on the calling thread, so a
+ * run is deterministic. A task that blocks also blocks that call.
  */
 public final class VirtualClock implements Clock {
     private record Task(long dueNanos, long sequence, Runnable action) {}
 
     @GuardedBy("this")
     private final PriorityQueue<Task> tasks =
-            new PriorityQueue<>(
-                    Comparator.comparingLong(Task::dueNanos).thenComparingLong(Task::sequence));
+            new PriorityQueue<>(Comparator.comparingLong(Task::dueNanos).thenComparingLong(Task::sequence));
 
     @GuardedBy("this")
     private long nanos;
@@ -46,9 +45,7 @@ public final class VirtualClock implements Clock {
         return now().toEpochMilli();
     }
 
-    /**
-     * Sets the wall clock, as an operator can. The monotonic time and the timers are unaffected.
-     */
+    /** Sets the wall clock, as an operator can. The monotonic time and the timers are unaffected. */
     public synchronized void setNow(Instant now) {
         start = now.minusNanos(nanos);
     }
@@ -79,14 +76,12 @@ public final class VirtualClock implements Clock {
     }
 
     /**
-     * Advances the time and runs the tasks that become due, in order. A duration of zero runs the
-     * tasks that are already due, including the steps of loops that were woken.
+     * Advances the time and runs the tasks that become due, in order. A duration of zero runs the tasks that are
+     * already due, including the steps of loops that were woken.
      */
     public void advance(Duration duration) {
         long untilNanos = nanos() + duration.toNanos();
-        for (Task task = advanceToNext(untilNanos);
-                task != null;
-                task = advanceToNext(untilNanos)) {
+        for (Task task = advanceToNext(untilNanos); task != null; task = advanceToNext(untilNanos)) {
             task.action.run();
         }
     }

@@ -13,10 +13,9 @@ public final class CertificateNames {
     private CertificateNames() {}
 
     /**
-     * Returns whether a subject alternative name of the certificate matches a DNS name. Case and a
-     * final dot in {@code name} are ignored, and underscores are allowed. A wildcard stands for the
-     * whole leftmost label (RFC 9525, section 6.3). The common name is not used, and a certificate
-     * whose names cannot be parsed covers nothing.
+     * Returns whether a subject alternative name of the certificate matches a DNS name. Case and a final dot in
+     * {@code name} are ignored, and underscores are allowed. A wildcard stands for the whole leftmost label (RFC 9525,
+     * section 6.3). The common name is not used, and a certificate whose names cannot be parsed covers nothing.
      */
     public static boolean covers(X509Certificate certificate, String name) {
         Collection<List<?>> entries;

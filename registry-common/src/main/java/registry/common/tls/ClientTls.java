@@ -25,28 +25,19 @@ import org.jspecify.annotations.Nullable;
 import registry.common.net.GoUrl;
 
 /**
- * The TLS configuration of an HTTP client: the CAs that it trusts and its client certificate.
- * Changed files are reloaded for the next connection. If the new files are invalid, the last valid
- * ones stay in use.
+ * The TLS configuration of an HTTP client: the CAs that it trusts and its client certificate. Changed files are
+ * reloaded for the next connection. If the new files are invalid, the last valid ones stay in use.
  */
 public final class ClientTls {
     /** The default configuration, which trusts the system's CAs and has no client certificate. */
     public static final ClientTls DEFAULT =
-            new ClientTls(
-                    TlsFiles.NONE,
-                    true,
-                    "",
-                    new Options("ca_file", "cert_file", "key_file", "the server name"));
+            new ClientTls(TlsFiles.NONE, true, "", new Options("ca_file", "cert_file", "key_file", "the server name"));
 
-    public static final ClientTls INSECURE =
-            new ClientTls(TlsFiles.NONE, false, "", DEFAULT.options);
+    public static final ClientTls INSECURE = new ClientTls(TlsFiles.NONE, false, "", DEFAULT.options);
 
     private final TlsFiles files;
 
-    /**
-     * The configured TLS files, plus the system's CAs if verification is enabled and no CA is
-     * configured.
-     */
+    /** The configured TLS files, plus the system's CAs if verification is enabled and no CA is configured. */
     private final TlsFiles effectiveFiles;
 
     private final boolean verify;
@@ -56,8 +47,8 @@ public final class ClientTls {
     private volatile boolean accepted;
 
     /**
-     * The names of the flags or settings that configure the CA, the certificate, the key and the
-     * server name. Error messages refer to these names.
+     * The names of the flags or settings that configure the CA, the certificate, the key and the server name. Error
+     * messages refer to these names.
      */
     public record Options(String ca, String certificate, String key, String serverName) {}
 
@@ -69,8 +60,7 @@ public final class ClientTls {
      *
      * @param files the TLS files. Without a CA file, the system's CAs are trusted.
      * @param verify whether the server's certificate chain and name are verified
-     * @param serverName the name that the certificate must have, or an empty string to use the host
-     *     of the address
+     * @param serverName the name that the certificate must have, or an empty string to use the host of the address
      */
     public ClientTls(TlsFiles files, boolean verify, String serverName, Options options) {
         this.files = files;
@@ -87,14 +77,8 @@ public final class ClientTls {
      */
     public SSLSocket wrap(Socket plain, String host) throws IOException {
         SSLContext context = load().context();
-        var socket =
-                (SSLSocket)
-                        context.getSocketFactory()
-                                .createSocket(
-                                        plain,
-                                        serverName.isEmpty() ? host : serverName,
-                                        plain.getPort(),
-                                        true);
+        var socket = (SSLSocket) context.getSocketFactory()
+                .createSocket(plain, serverName.isEmpty() ? host : serverName, plain.getPort(), true);
         SSLParameters parameters = socket.getSSLParameters();
         parameters.setEndpointIdentificationAlgorithm("HTTPS");
         // If certificate verification is off, old TLS versions stay enabled so that health checks
@@ -107,27 +91,25 @@ public final class ClientTls {
     }
 
     /**
-     * Returns the loaded certificates and keys. The files are read again if their modification
-     * times have changed. If the changed files are invalid, the previous result is returned.
+     * Returns the loaded certificates and keys. The files are read again if their modification times have changed. If
+     * the changed files are invalid, the previous result is returned.
      *
      * @throws IOException if the files are invalid and have never been loaded successfully
      */
     public TlsFiles.Loaded load() throws IOException {
-        List<Optional<FileTime>> version =
-                Stream.of(
-                                Optional.ofNullable(effectiveFiles.ca()),
-                                Optional.ofNullable(files.certificate()),
-                                Optional.ofNullable(files.key()))
-                        .map(file -> file.flatMap(ClientTls::lastModified))
-                        .toList();
+        List<Optional<FileTime>> version = Stream.of(
+                        Optional.ofNullable(effectiveFiles.ca()),
+                        Optional.ofNullable(files.certificate()),
+                        Optional.ofNullable(files.key()))
+                .map(file -> file.flatMap(ClientTls::lastModified))
+                .toList();
         Current last = current;
         if (last != null && last.version.equals(version)) {
             return last.loaded;
         }
         TlsFiles.Loaded loaded;
         try {
-            loaded =
-                    effectiveFiles.load(verify ? TlsFiles.Trust.CA_OR_RUNTIME : TlsFiles.Trust.ANY);
+            loaded = effectiveFiles.load(verify ? TlsFiles.Trust.CA_OR_RUNTIME : TlsFiles.Trust.ANY);
         } catch (IOException e) {
             if (last == null) {
                 throw e;
@@ -147,29 +129,26 @@ public final class ClientTls {
     }
 
     /**
-     * Records that an agent has responded. After this call, a connection failure is attributed to
-     * the client certificate only if the agent sends a fatal TLS alert.
+     * Records that an agent has responded. After this call, a connection failure is attributed to the client
+     * certificate only if the agent sends a fatal TLS alert.
      */
     public void markAccepted() {
         accepted = true;
     }
 
     /**
-     * Returns an exception that describes the likely TLS-related cause of a failure and how to fix
-     * it. Returns {@code failure} itself if no such cause is likely.
+     * Returns an exception that describes the likely TLS-related cause of a failure and how to fix it. Returns
+     * {@code failure} itself if no such cause is likely.
      *
-     * <p>A rejected client certificate is hard to recognize: depending on timing, the client sees
-     * an alert or a closed connection, either during or after the handshake.
+     * <p>A rejected client certificate is hard to recognize: depending on timing, the client sees an alert or a closed
+     * connection, either during or after the handshake.
      */
     public IOException explain(IOException failure, URI agent) {
         String diagnosis = diagnose(failure, agent);
         return diagnosis == null ? failure : new SSLException(diagnosis, failure);
     }
 
-    /**
-     * Returns why the agent's certificate failed verification, or null if that is not the cause of
-     * the failure.
-     */
+    /** Returns why the agent's certificate failed verification, or null if that is not the cause of the failure. */
     private @Nullable String verificationError(IOException failure, URI agent) {
         String host = serverName.isEmpty() ? GoUrl.parse(agent.toString()).host() : serverName;
         String error = null;
@@ -187,10 +166,9 @@ public final class ClientTls {
                 case CertPathBuilderException e -> error = unknownAuthority();
                 case CertPathValidatorException e -> error = unknownAuthority();
                 case CertificateException e ->
-                        error =
-                                ("x509: certificate is not valid for %s: %s; use an address that the "
-                                                + "certificate lists, or set %s")
-                                        .formatted(host, e.getMessage(), options.serverName);
+                    error = ("x509: certificate is not valid for %s: %s; use an address that the "
+                                    + "certificate lists, or set %s")
+                            .formatted(host, e.getMessage(), options.serverName);
                 default -> {}
             }
         }
@@ -211,17 +189,15 @@ public final class ClientTls {
             return "tls: handshake failure: check that the agent has a certificate and shares "
                     + "a TLS version and a cipher suite with this client";
         }
-        boolean unreachable =
-                failure instanceof ConnectException
-                        || failure instanceof UnknownHostException
-                        || failure instanceof SocketTimeoutException;
+        boolean unreachable = failure instanceof ConnectException
+                || failure instanceof UnknownHostException
+                || failure instanceof SocketTimeoutException;
         boolean rejected = TlsError.ALERT_RECEIVED.matches(failure);
         if (unreachable || (accepted && !rejected)) {
             return null;
         }
         Current last = current;
-        Optional<String> validityError =
-                last == null ? Optional.empty() : last.loaded.validityError(Instant.now());
+        Optional<String> validityError = last == null ? Optional.empty() : last.loaded.validityError(Instant.now());
         if (validityError.isPresent()) {
             return validityError.get();
         }
@@ -238,8 +214,7 @@ public final class ClientTls {
         return certificate == null
                 ? "%s; if the agent requires a client certificate, set %s and %s"
                         .formatted(message, options.certificate, options.key)
-                : "%s; the agent may have rejected the certificate in %s"
-                        .formatted(message, certificate);
+                : "%s; the agent may have rejected the certificate in %s".formatted(message, certificate);
     }
 
     private String unknownAuthority() {
@@ -247,7 +222,6 @@ public final class ClientTls {
                 ? "x509: certificate signed by unknown authority: specify the agent's CA "
                         + "certificate with "
                         + options.ca
-                : "x509: certificate signed by unknown authority: the issuer is not a CA in "
-                        + files.ca();
+                : "x509: certificate signed by unknown authority: the issuer is not a CA in " + files.ca();
     }
 }

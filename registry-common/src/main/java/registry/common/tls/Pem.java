@@ -27,21 +27,18 @@ import registry.common.os.DurableFiles;
 import registry.common.util.ByteArrays;
 
 /**
- * Reads certificates and private keys from PEM files. Other content, such as comments and curve
- * parameters, is ignored. A key may be in PKCS#8, PKCS#1 (RSA) or SEC 1 (EC) format.
+ * Reads certificates and private keys from PEM files. Other content, such as comments and curve parameters, is ignored.
+ * A key may be in PKCS#8, PKCS#1 (RSA) or SEC 1 (EC) format.
  */
 final class Pem {
     private static final Pattern KEY =
-            Pattern.compile(
-                    "-----BEGIN (|EC |RSA |ENCRYPTED )PRIVATE KEY-----(?s:(.+?))-----END \\1PRIVATE KEY-----");
+            Pattern.compile("-----BEGIN (|EC |RSA |ENCRYPTED )PRIVATE KEY-----(?s:(.+?))-----END \\1PRIVATE KEY-----");
 
     private static final Pattern CERTIFICATE =
-            Pattern.compile(
-                    "-----BEGIN (|X509 )CERTIFICATE-----([^-]+)-----END \\1CERTIFICATE-----");
+            Pattern.compile("-----BEGIN (|X509 )CERTIFICATE-----([^-]+)-----END \\1CERTIFICATE-----");
 
     /** The start of a PKCS#8 key: version 0 and the algorithm identifier rsaEncryption. */
-    private static final byte[] RSA_PKCS8_PREFIX =
-            HexFormat.of().parseHex("020100300d06092a864886f70d0101010500");
+    private static final byte[] RSA_PKCS8_PREFIX = HexFormat.of().parseHex("020100300d06092a864886f70d0101010500");
 
     private static final int SEQUENCE = 0x30;
     private static final int OCTETS = 4;
@@ -83,8 +80,7 @@ final class Pem {
     /**
      * Returns the first private key in a file.
      *
-     * @throws IOException if there is no valid, unencrypted key. The message contains no key
-     *     material.
+     * @throws IOException if there is no valid, unencrypted key. The message contains no key material.
      */
     static PrivateKey key(String name, Path file) throws IOException {
         Matcher pem = KEY.matcher(text(name, file));
@@ -96,21 +92,13 @@ final class Pem {
         try {
             byte[] der = Base64.getMimeDecoder().decode(isEncrypted ? "" : pem.group(2));
             return switch (isEncrypted ? "ENCRYPTED " : pem.group(1)) {
-                case "RSA " ->
-                        decode(
-                                "RSA",
-                                derElement(SEQUENCE, RSA_PKCS8_PREFIX, derElement(OCTETS, der)));
+                case "RSA " -> decode("RSA", derElement(SEQUENCE, RSA_PKCS8_PREFIX, derElement(OCTETS, der)));
                 case "EC " -> ec(der);
                 case "" -> pkcs8(der);
-                default ->
-                        throw new IOException(
-                                name + ": " + file + ": password-protected keys are not supported");
+                default -> throw new IOException(name + ": " + file + ": password-protected keys are not supported");
             };
-        } catch (GeneralSecurityException
-                | IllegalArgumentException
-                | IndexOutOfBoundsException e) {
-            throw new IOException(
-                    name + ": " + file + ": not a valid EC, RSA or Ed25519 private key", e);
+        } catch (GeneralSecurityException | IllegalArgumentException | IndexOutOfBoundsException e) {
+            throw new IOException(name + ": " + file + ": not a valid EC, RSA or Ed25519 private key", e);
         }
     }
 
@@ -130,8 +118,8 @@ final class Pem {
     }
 
     /**
-     * Parses a SEC 1 key, {@code SEQUENCE { 1, private key, ... }}. The length of the private key
-     * identifies the curve, because the JDK supports only one curve for each key length.
+     * Parses a SEC 1 key, {@code SEQUENCE { 1, private key, ... }}. The length of the private key identifies the curve,
+     * because the JDK supports only one curve for each key length.
      */
     private static PrivateKey ec(byte[] der) throws GeneralSecurityException {
         int offset = der[1] < 0 ? 7 : 6;
@@ -140,10 +128,8 @@ final class Pem {
         var curve = AlgorithmParameters.getInstance("EC");
         curve.init(new ECGenParameterSpec("secp" + bits + "r1"));
         return KeyFactory.getInstance("EC")
-                .generatePrivate(
-                        new ECPrivateKeySpec(
-                                new BigInteger(1, der, offset + 1, length),
-                                curve.getParameterSpec(ECParameterSpec.class)));
+                .generatePrivate(new ECPrivateKeySpec(
+                        new BigInteger(1, der, offset + 1, length), curve.getParameterSpec(ECParameterSpec.class)));
     }
 
     private static byte[] derElement(int tag, byte[]... parts) {
@@ -156,8 +142,7 @@ final class Pem {
         try {
             return Files.readString(file, StandardCharsets.ISO_8859_1);
         } catch (IOException e) {
-            throw new IOException(
-                    name + ": failed to read " + file + ": " + DurableFiles.reason(e), e);
+            throw new IOException(name + ": failed to read " + file + ": " + DurableFiles.reason(e), e);
         }
     }
 }

@@ -14,10 +14,7 @@ public record TlsFile(String option, Path path, boolean isRecursive) {
         this(option, path, true);
     }
 
-    /**
-     * Returns the system's CAs. Go and OpenSSL do not trust the subdirectories of {@code
-     * SSL_CERT_DIR}.
-     */
+    /** Returns the system's CAs. Go and OpenSSL do not trust the subdirectories of {@code SSL_CERT_DIR}. */
     static TlsFile systemCas(Path path) {
         return new TlsFile("system CA certificates", path, false);
     }

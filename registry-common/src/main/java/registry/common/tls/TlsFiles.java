@@ -37,20 +37,17 @@ import registry.common.os.DurableFiles;
  * @param certificate the local certificate with its chain
  * @param key the private key of the certificate
  */
-public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nullable TlsFile key) {
+public record TlsFiles(
+        @Nullable TlsFile ca,
+        @Nullable TlsFile certificate,
+        @Nullable TlsFile key) {
     public static final TlsFiles NONE = new TlsFiles(null, null, null);
 
     /** The locations of the system's CA bundle on Debian, Red Hat and SUSE. */
     private static final List<String> SYSTEM_CA_BUNDLES =
-            List.of(
-                    "/etc/ssl/certs/ca-certificates.crt",
-                    "/etc/pki/tls/certs/ca-bundle.crt",
-                    "/etc/ssl/ca-bundle.pem");
+            List.of("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem");
 
-    /**
-     * An empty key store password. No password is needed because the key store exists only in
-     * memory.
-     */
+    /** An empty key store password. No password is needed because the key store exists only in memory. */
     private static final char[] NO_PASSWORD = {};
 
     public enum Trust {
@@ -66,9 +63,9 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
      * The result of loading the TLS files.
      *
      * @param certificate the local certificate, without its chain
-     * @param authority the trusted CA that issued the local certificate chain, or null if no
-     *     trusted CA did. If there are several such CAs, this is the one that expires last. If
-     *     there is no local certificate, this is the trusted CA that expires last.
+     * @param authority the trusted CA that issued the local certificate chain, or null if no trusted CA did. If there
+     *     are several such CAs, this is the one that expires last. If there is no local certificate, this is the
+     *     trusted CA that expires last.
      */
     public record Loaded(
             SSLContext context,
@@ -76,11 +73,9 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
             @Nullable X509Certificate certificate,
             @Nullable X509Certificate authority) {
         /**
-         * Reloads the files. A certificate that is not yet valid is accepted, because this host's
-         * clock may be behind.
+         * Reloads the files. A certificate that is not yet valid is accepted, because this host's clock may be behind.
          *
-         * @throws IOException if a file is invalid, or if an expired certificate would replace an
-         *     unexpired one
+         * @throws IOException if a file is invalid, or if an expired certificate would replace an unexpired one
          */
         public Loaded reload(TlsFiles files, Trust trust) throws IOException {
             Loaded next = files.load(trust);
@@ -96,8 +91,8 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
         }
 
         /**
-         * Returns an error message if the local certificate has expired or is not yet valid at the
-         * given time. The result is empty otherwise, and also if there is no local certificate.
+         * Returns an error message if the local certificate has expired or is not yet valid at the given time. The
+         * result is empty otherwise, and also if there is no local certificate.
          */
         public Optional<String> validityError(Instant now) {
             if (certificate == null) {
@@ -132,10 +127,9 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
 
     /**
      * Returns a copy that trusts the system's CA certificates. As in Go, the environment variables
-     * {@code SSL_CERT_FILE} and {@code SSL_CERT_DIR} can specify their location. This method tries
-     * those two paths and then the paths in {@code SYSTEM_CA_BUNDLES}, and uses the first one that
-     * is readable. Returns this object if a CA is already configured or none of the paths is
-     * readable.
+     * {@code SSL_CERT_FILE} and {@code SSL_CERT_DIR} can specify their location. This method tries those two paths and
+     * then the paths in {@code SYSTEM_CA_BUNDLES}, and uses the first one that is readable. Returns this object if a CA
+     * is already configured or none of the paths is readable.
      */
     public TlsFiles orSystemCas() {
         return ca != null
@@ -171,36 +165,32 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
                 PrivateKeyEntry pair = loadKeyPair(certificate, key);
                 chain = pair.getCertificateChain();
                 store.setKeyEntry("own", pair.getPrivateKey(), NO_PASSWORD, chain);
-                var managers =
-                        KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+                var managers = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
                 managers.init(store, NO_PASSWORD);
                 keys = managers.getKeyManagers();
             }
             context.init(keys, trustManagers(trust, authorities), null);
-            List<X500Principal> issuers =
-                    Stream.of(chain)
-                            .map(each -> ((X509Certificate) each).getIssuerX500Principal())
-                            .toList();
+            List<X500Principal> issuers = Stream.of(chain)
+                    .map(each -> ((X509Certificate) each).getIssuerX500Principal())
+                    .toList();
             return new Loaded(
                     context,
                     certificate,
                     chain.length == 0 ? null : (X509Certificate) chain[0],
                     authorities.stream()
-                            .filter(each ->
-                                    issuers.isEmpty()
-                                            || issuers.contains(each.getSubjectX500Principal()))
+                            .filter(each -> issuers.isEmpty() || issuers.contains(each.getSubjectX500Principal()))
                             .max(Comparator.comparing(X509Certificate::getNotAfter))
                             .orElse(null));
         } catch (GeneralSecurityException e) {
-            List<TlsFile> files = Stream.of(ca, certificate, key).filter(Objects::nonNull).toList();
-            throw new IOException(
-                    "failed to load TLS files %s: %s".formatted(files, e.getMessage()), e);
+            List<TlsFile> files =
+                    Stream.of(ca, certificate, key).filter(Objects::nonNull).toList();
+            throw new IOException("failed to load TLS files %s: %s".formatted(files, e.getMessage()), e);
         }
     }
 
     /**
-     * Loads a certificate chain and its private key. The certificates in the file may be in any
-     * order. The chain starts with the first one that matches the key.
+     * Loads a certificate chain and its private key. The certificates in the file may be in any order. The chain starts
+     * with the first one that matches the key.
      *
      * @throws IOException if a file is invalid or the key matches no certificate
      */
@@ -217,8 +207,8 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
     }
 
     /**
-     * Returns the leaf, followed by each of its direct and indirect issuers once. All versions of a
-     * cross-signed issuer are kept, because only the peer knows which one it trusts.
+     * Returns the leaf, followed by each of its direct and indirect issuers once. All versions of a cross-signed issuer
+     * are kept, because only the peer knows which one it trusts.
      */
     private static X509Certificate[] chainOf(X509Certificate leaf, List<X509Certificate> all) {
         var chain = new ArrayList<>(List.of(leaf));
@@ -240,18 +230,16 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
         return store;
     }
 
-    private static boolean keyMatches(PrivateKey key, X509Certificate certificate)
-            throws GeneralSecurityException {
+    private static boolean keyMatches(PrivateKey key, X509Certificate certificate) throws GeneralSecurityException {
         if (!key.getAlgorithm().equals(certificate.getPublicKey().getAlgorithm())) {
             return false;
         }
-        Signature signature =
-                Signature.getInstance(
-                        switch (key.getAlgorithm()) {
-                            case "RSA" -> "SHA256withRSA";
-                            case "EC" -> "SHA256withECDSA";
-                            default -> key.getAlgorithm();
-                        });
+        Signature signature = Signature.getInstance(
+                switch (key.getAlgorithm()) {
+                    case "RSA" -> "SHA256withRSA";
+                    case "EC" -> "SHA256withECDSA";
+                    default -> key.getAlgorithm();
+                });
         signature.initSign(key);
         byte[] signed = signature.sign();
         try {
@@ -298,17 +286,14 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
         }
         List<Path> files = filesUnder(ca, ca.path());
         if (files.isEmpty()) {
-            throw new IOException(
-                    ca
-                            + ": the directory contains no certificates; add at least one CA certificate");
+            throw new IOException(ca + ": the directory contains no certificates; add at least one CA certificate");
         }
         return files;
     }
 
     /**
-     * Lists a CA directory recursively. As in Consul, links to directories are not followed. In a
-     * subdirectory, files without a PEM certificate are skipped, because {@code /etc/ssl/certs}
-     * contains {@code java/cacerts}.
+     * Lists a CA directory recursively. As in Consul, links to directories are not followed. In a subdirectory, files
+     * without a PEM certificate are skipped, because {@code /etc/ssl/certs} contains {@code java/cacerts}.
      */
     private static List<Path> filesUnder(TlsFile ca, Path directory) throws IOException {
         List<Path> entries;
@@ -316,9 +301,7 @@ public record TlsFiles(@Nullable TlsFile ca, @Nullable TlsFile certificate, @Nul
             entries = listing.sorted().toList();
         } catch (IOException e) {
             throw new IOException(
-                    "%s: failed to read %s: %s"
-                            .formatted(ca.option(), directory, DurableFiles.reason(e)),
-                    e);
+                    "%s: failed to read %s: %s".formatted(ca.option(), directory, DurableFiles.reason(e)), e);
         }
         var files = new ArrayList<Path>();
         for (Path entry : entries) {

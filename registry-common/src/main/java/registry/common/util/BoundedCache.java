@@ -7,8 +7,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An LRU cache whose total size is limited in bytes. Use it wherever a client can choose the keys,
- * so that the client cannot exhaust the heap. This class is thread-safe.
+ * An LRU cache whose total size is limited in bytes. Use it wherever a client can choose the keys, so that the client
+ * cannot exhaust the heap. This class is thread-safe.
  */
 public final class BoundedCache<K, V> {
     /** The estimated memory overhead of an entry, excluding its key and value. */
@@ -34,8 +34,8 @@ public final class BoundedCache<K, V> {
     }
 
     /**
-     * Adds or replaces an entry. If the new entry is larger than the whole cache, it is not stored,
-     * and any existing entry for the key is removed.
+     * Adds or replaces an entry. If the new entry is larger than the whole cache, it is not stored, and any existing
+     * entry for the key is removed.
      *
      * @param contentBytes the combined memory size of the key and the value, in bytes
      */

@@ -10,8 +10,8 @@ public final class ByteArrays {
     private ByteArrays() {}
 
     /**
-     * Concatenates the given values. Numbers are big-endian with the width of their type. Strings
-     * are UTF-8 with a one-byte length prefix. Byte arrays are copied without a prefix.
+     * Concatenates the given values. Numbers are big-endian with the width of their type. Strings are UTF-8 with a
+     * one-byte length prefix. Byte arrays are copied without a prefix.
      */
     public static byte[] of(Object... parts) {
         byte[][] encoded = new byte[parts.length][];

@@ -4,10 +4,7 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
-/**
- * SHA-256 helpers that throw no checked exception, because every Java runtime supports the
- * algorithm.
- */
+/** SHA-256 helpers that throw no checked exception, because every Java runtime supports the algorithm. */
 public final class Sha256 {
     private Sha256() {}
 

@@ -47,9 +47,7 @@ final class AuthorizerTest {
 
     @Test
     void prefixNeedsThePermissionOnEveryNameAndOnNoOther() {
-        Authorizer caller =
-                caller(
-                        """
+        Authorizer caller = caller("""
                         key_prefix "a/" { policy = "write" }
                         key "a/b/protected" { policy = "read" }
                         key_prefix "z/" { policy = "read" }
@@ -58,7 +56,8 @@ final class AuthorizerTest {
         caller.requirePrefix(Permission.write(Resource.KEY, "a/c"));
         assertThatThrownBy(() -> caller.requirePrefix(Permission.write(Resource.KEY, "a/b")))
                 .hasMessageStartingWith("Permission denied");
-        assertThat(caller.rules().grantsAnyWithPrefix(Permission.write(Resource.KEY, ""))).isTrue();
+        assertThat(caller.rules().grantsAnyWithPrefix(Permission.write(Resource.KEY, "")))
+                .isTrue();
         assertThat(caller.rules().grantsAnyWithPrefix(Permission.write(Resource.KEY, "z")))
                 .isFalse();
         assertThat(caller.rules().isWarnMode()).isFalse();
@@ -67,12 +66,8 @@ final class AuthorizerTest {
     @Test
     void tokensWithTheSamePoliciesKeepTheirOwnDefaultPolicy() {
         List<String> policies = List.of("key \"mine\" { policy = \"write\" }");
-        var allowing =
-                new Authorizer(
-                        "a", new ResolvedToken("a", policies, DefaultPolicy.ALLOW, "").rules());
-        var denying =
-                new Authorizer(
-                        "a", new ResolvedToken("a", policies, DefaultPolicy.DENY, "").rules());
+        var allowing = new Authorizer("a", new ResolvedToken("a", policies, DefaultPolicy.ALLOW, "").rules());
+        var denying = new Authorizer("a", new ResolvedToken("a", policies, DefaultPolicy.DENY, "").rules());
 
         assertThat(allowing.allows(Permission.write(Resource.KEY, "other"))).isTrue();
         assertThat(denying.allows(Permission.write(Resource.KEY, "other"))).isFalse();

@@ -15,8 +15,7 @@ import registry.api.AclDenial;
 import registry.api.ApiException;
 
 final class CompiledPolicyTest {
-    private static final String POLICY =
-            """
+    private static final String POLICY = """
             key_prefix ""           { policy = "read" }
             key_prefix "app/"       { policy = "write" }
             key_prefix "app/secret" { policy = "deny" }
@@ -68,7 +67,8 @@ final class CompiledPolicyTest {
 
         assertThat(open.allows(Permission.write(Resource.KEY, "x"))).isTrue();
         assertThat(open.allows(Permission.read(Resource.ACL, ""))).isFalse();
-        assertThat(CompiledPolicy.ALL.allows(Permission.write(Resource.ACL, ""))).isTrue();
+        assertThat(CompiledPolicy.ALL.allows(Permission.write(Resource.ACL, "")))
+                .isTrue();
     }
 
     @Test
@@ -76,15 +76,13 @@ final class CompiledPolicyTest {
         String[] order = {"deny", "write", "list", "read"};
         for (int strong = 0; strong < order.length; strong++) {
             for (int weak = strong; weak < order.length; weak++) {
-                var policies =
-                        Stream.of(order[weak], order[strong])
-                                .map("key \"a\" { policy = \"%s\" }"::formatted)
-                                .toList();
+                var policies = Stream.of(order[weak], order[strong])
+                        .map("key \"a\" { policy = \"%s\" }"::formatted)
+                        .toList();
 
-                Rule deciding =
-                        new ResolvedToken("a", policies, DefaultPolicy.ALLOW, "")
-                                .rules()
-                                .decidingRule(Permission.read(Resource.KEY, "a"));
+                Rule deciding = new ResolvedToken("a", policies, DefaultPolicy.ALLOW, "")
+                        .rules()
+                        .decidingRule(Permission.read(Resource.KEY, "a"));
 
                 assertThat(deciding.access()).hasToString(order[strong]);
             }
@@ -134,8 +132,7 @@ final class CompiledPolicyTest {
     @Test
     void warnModeAllowsAccessAndRecordsMissingRule() {
         var policies = List.of("key \"a\" { policy = \"read\" }");
-        CompiledPolicy rules =
-                new ResolvedToken("warned", policies, DefaultPolicy.WARN, "").rules();
+        CompiledPolicy rules = new ResolvedToken("warned", policies, DefaultPolicy.WARN, "").rules();
 
         assertThat(rules.allows(Permission.read(Resource.KEY, "a"))).isTrue();
         assertThat(rules.allows(Permission.write(Resource.KEY, "a"))).isTrue();
@@ -145,20 +142,17 @@ final class CompiledPolicyTest {
                 .filteredOn(denial -> denial.accessorId().equals("warned"))
                 .extracting(AclDenial::rule)
                 .containsExactlyInAnyOrder(
-                        "key \"a\" { policy = \"write\" }",
-                        "key_prefix \"b/\" { policy = \"write\" }");
-        assertThat(rules)
-                .isNotEqualTo(new ResolvedToken("other", policies, DefaultPolicy.WARN, "").rules());
+                        "key \"a\" { policy = \"write\" }", "key_prefix \"b/\" { policy = \"write\" }");
+        assertThat(rules).isNotEqualTo(new ResolvedToken("other", policies, DefaultPolicy.WARN, "").rules());
     }
 
     @Test
     void ruleRoundTripsThroughToString() {
-        var rules =
-                List.of(
-                        new Rule(Resource.KEY, true, "a\"b\\", AccessLevel.LIST),
-                        new Rule(Resource.NODE, false, "n1", AccessLevel.DENY),
-                        new Rule(Resource.NODE, false, "n2", AccessLevel.WRITE, true),
-                        new Rule(Resource.OPERATOR, true, "", AccessLevel.WRITE));
+        var rules = List.of(
+                new Rule(Resource.KEY, true, "a\"b\\", AccessLevel.LIST),
+                new Rule(Resource.NODE, false, "n1", AccessLevel.DENY),
+                new Rule(Resource.NODE, false, "n2", AccessLevel.WRITE, true),
+                new Rule(Resource.OPERATOR, true, "", AccessLevel.WRITE));
         for (Rule rule : rules) {
             assertThat(Rule.parse(rule.toString())).containsExactly(rule);
         }
@@ -184,14 +178,12 @@ final class CompiledPolicyTest {
             // Rule names have at most 3 letters and use only "a" and "b". Checking all names of up
             // to 4 letters from "a", "b" and "c" therefore covers every case.
             boolean everywhere =
-                    names(name, 4)
-                            .allMatch(each -> naive(rules, each, allowed).compareTo(required) >= 0);
+                    names(name, 4).allMatch(each -> naive(rules, each, allowed).compareTo(required) >= 0);
             assertThat(compiled.allowsPrefix(new Permission(Resource.KEY, required, name)))
                     .as("%s below %s of %s, default %s", required, name, rules, allowed)
                     .isEqualTo(everywhere);
             boolean anywhere =
-                    names(name, 4)
-                            .anyMatch(each -> naive(rules, each, allowed).compareTo(required) >= 0);
+                    names(name, 4).anyMatch(each -> naive(rules, each, allowed).compareTo(required) >= 0);
             assertThat(compiled.grantsAnyWithPrefix(new Permission(Resource.KEY, required, name)))
                     .as("%s anywhere below %s of %s, default %s", required, name, rules, allowed)
                     .isEqualTo(anywhere);
@@ -208,13 +200,13 @@ final class CompiledPolicyTest {
         return prefix.length() == length
                 ? Stream.of(prefix)
                 : Stream.concat(
-                        Stream.of(prefix),
-                        Stream.of("a", "b", "c").flatMap(next -> names(prefix + next, length)));
+                        Stream.of(prefix), Stream.of("a", "b", "c").flatMap(next -> names(prefix + next, length)));
     }
 
     private static AccessLevel naive(List<Rule> rules, String name, boolean allowed) {
-        var best =
-                rules.stream().filter(rule -> !rule.prefix() && rule.name().equals(name)).toList();
+        var best = rules.stream()
+                .filter(rule -> !rule.prefix() && rule.name().equals(name))
+                .toList();
         for (int length = name.length(); best.isEmpty() && length >= 0; length--) {
             String prefix = name.substring(0, length);
             Predicate<Rule> covers = rule -> rule.prefix() && rule.name().equals(prefix);

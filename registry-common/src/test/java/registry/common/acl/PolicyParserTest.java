@@ -13,11 +13,7 @@ import registry.api.ApiException;
 /** Tests the documented rules. {@code PolicyComparisonTest} compares them with a real Consul. */
 final class PolicyParserTest {
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
                     {"key":{"é":{"policy":"deny"}},"key":{"é":{"policy":"write"},},}  | DENY
                     {"key":{"é":{"policy":"deny"},"é":{"policy":"write"}}}            | DENY
                     KEY "\\xc3\\251" { Policy = "deny" }                              | DENY
@@ -76,10 +72,8 @@ final class PolicyParserTest {
 
     @Test
     void legacyRulesMatchPrefixesAndIgnoreNewerKeywords() {
-        String text =
-                "acl = \"write\" node_prefix a { policy = \"write\" } key a { policy = \"read\" }";
+        String text = "acl = \"write\" node_prefix a { policy = \"write\" } key a { policy = \"read\" }";
 
-        assertThat(PolicyParser.parseLegacy(text))
-                .containsExactly(new Rule(Resource.KEY, true, "a", AccessLevel.READ));
+        assertThat(PolicyParser.parseLegacy(text)).containsExactly(new Rule(Resource.KEY, true, "a", AccessLevel.READ));
     }
 }

@@ -29,23 +29,19 @@ final class SharedRulesTest {
         CompiledPolicy first = rules("first", defaultPolicy);
         System.gc();
 
-        assertThat(rules("second", defaultPolicy).decidingRule(READ))
-                .isSameAs(first.decidingRule(READ));
+        assertThat(rules("second", defaultPolicy).decidingRule(READ)).isSameAs(first.decidingRule(READ));
     }
 
     @Test
     void sharedRulesKeepTheirDefaultPolicyAndNameTheirOwnToken() {
         Permission write = Permission.write(Resource.KEY, "not-shared");
-        List<CompiledPolicy> tokens =
-                List.of(
-                        rules("quiet", DefaultPolicy.WARN),
-                        rules("writer", DefaultPolicy.WARN),
-                        rules("writer", DefaultPolicy.ALLOW),
-                        rules("writer", DefaultPolicy.DENY));
+        List<CompiledPolicy> tokens = List.of(
+                rules("quiet", DefaultPolicy.WARN),
+                rules("writer", DefaultPolicy.WARN),
+                rules("writer", DefaultPolicy.ALLOW),
+                rules("writer", DefaultPolicy.DENY));
 
-        assertThat(tokens.subList(1, 4))
-                .map(rules -> rules.allows(write))
-                .containsExactly(true, true, false);
+        assertThat(tokens.subList(1, 4)).map(rules -> rules.allows(write)).containsExactly(true, true, false);
         assertThat(AclDenials.all())
                 .filteredOn(denial -> denial.rule().contains(write.name()))
                 .map(AclDenial::accessorId)

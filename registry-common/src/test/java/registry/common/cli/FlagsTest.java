@@ -12,9 +12,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that {@link Flags} follows the parsing rules of Go's flag package (pkg.go.dev/flag). */
 class FlagsTest {
-    private final Flags flags =
-            new Flags(
-                    """
+    private final Flags flags = new Flags("""
                     -data-dir=<value> A directory.
                     -server A switch: a=b.
                     -port=<number> A port.

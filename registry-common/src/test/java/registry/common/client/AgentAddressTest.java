@@ -11,9 +11,7 @@ import registry.common.tls.ClientTls;
 class AgentAddressTest {
     @Test
     void acceptsAHostNameWithAnUnderscore() {
-        var address =
-                new AgentAddress(
-                        URI.create("http://consul_server.invalid:8500/a"), ClientTls.DEFAULT);
+        var address = new AgentAddress(URI.create("http://consul_server.invalid:8500/a"), ClientTls.DEFAULT);
 
         assertThat(address.authority()).isEqualTo("consul_server.invalid:8500");
         assertThat(address.target("/v1/kv/k")).isEqualTo("/a/v1/kv/k");

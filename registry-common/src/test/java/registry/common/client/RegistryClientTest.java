@@ -25,19 +25,16 @@ final class RegistryClientTest {
     private static final String RESPONSE = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\none";
 
     /**
-     * A PUT must not be retried if the connection closes before the response. Otherwise a
-     * successful check-and-set could be repeated and reported as failed.
+     * A PUT must not be retried if the connection closes before the response. Otherwise a successful check-and-set
+     * could be repeated and reported as failed.
      */
     @Test
     void doesNotRetryWriteWhenConnectionClosesWithoutResponse() throws Exception {
         try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
-                var client =
-                        new RegistryClient(
-                                URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
+                var client = new RegistryClient(URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
             var requests = new AtomicInteger();
             Thread.ofVirtual().start(() -> closeWithoutResponding(server, requests));
-            assertThatThrownBy(
-                            () -> client.put("/v1/kv/a?cas=1", "b".getBytes(UTF_8), WAKEUP_TIMEOUT))
+            assertThatThrownBy(() -> client.put("/v1/kv/a?cas=1", "b".getBytes(UTF_8), WAKEUP_TIMEOUT))
                     .isInstanceOf(IOException.class);
             assertThatThrownBy(() -> client.put("/v1/kv/a?cas=1", new byte[0], WAKEUP_TIMEOUT))
                     .isInstanceOf(IOException.class);
@@ -55,11 +52,9 @@ final class RegistryClientTest {
             try (var client = new RegistryClient(agent, null);
                     var maliciousClient = new RegistryClient(agent, "a\r\nX: b")) {
                 for (String path : List.of("/a\r\nX: b", "/a\nX: b", "/a HTTP/1.1", "/a\u0000")) {
-                    assertThatThrownBy(() -> client.get(path, WAKEUP_TIMEOUT))
-                            .isInstanceOf(ProtocolException.class);
+                    assertThatThrownBy(() -> client.get(path, WAKEUP_TIMEOUT)).isInstanceOf(ProtocolException.class);
                 }
-                assertThatThrownBy(
-                                () -> client.send("GET /a\r\n", "/", new byte[0], WAKEUP_TIMEOUT))
+                assertThatThrownBy(() -> client.send("GET /a\r\n", "/", new byte[0], WAKEUP_TIMEOUT))
                         .hasMessage("net/http: invalid method \"GET /a??\"");
                 assertThatThrownBy(() -> maliciousClient.get("/", WAKEUP_TIMEOUT))
                         .hasMessage("net/http: invalid header field value for \"X-Consul-Token\"");
@@ -68,16 +63,11 @@ final class RegistryClientTest {
         }
     }
 
-    /**
-     * A read must be retried if the agent has closed the pooled connection, for example because it
-     * restarted.
-     */
+    /** A read must be retried if the agent has closed the pooled connection, for example because it restarted. */
     @Test
     void retriesReadWhenPooledConnectionWasClosed() throws Exception {
         try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
-                var client =
-                        new RegistryClient(
-                                URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
+                var client = new RegistryClient(URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
             Thread.ofVirtual().start(() -> serveOneRequestPerConnection(server));
             for (int n = 0; n < 3; n++) {
                 assertThat(client.get("/v1/kv/a", WAKEUP_TIMEOUT).text()).isEqualTo("one");
@@ -86,20 +76,17 @@ final class RegistryClientTest {
     }
 
     /**
-     * An interrupt closes the socket of a virtual thread, which must not be mistaken for the agent
-     * closing a pooled connection.
+     * An interrupt closes the socket of a virtual thread, which must not be mistaken for the agent closing a pooled
+     * connection.
      */
     @Test
     void doesNotRetryReadWhenInterrupted() throws Exception {
         try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
-                var client =
-                        new RegistryClient(
-                                URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
-            var reads =
-                    new FutureTask<>(() -> {
-                        client.get("/v1/kv/a", Duration.ofMinutes(1));
-                        return client.get("/v1/kv/a?index=1", Duration.ofMinutes(1));
-                    });
+                var client = new RegistryClient(URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
+            var reads = new FutureTask<>(() -> {
+                client.get("/v1/kv/a", Duration.ofMinutes(1));
+                return client.get("/v1/kv/a?index=1", Duration.ofMinutes(1));
+            });
             Thread caller = Thread.startVirtualThread(reads);
             try (Socket connection = server.accept()) {
                 assertThat(connection.getInputStream().read(new byte[4_096])).isPositive();
@@ -118,41 +105,34 @@ final class RegistryClientTest {
 
     @Test
     void doesNotRetryDeleteWhenPooledConnectionFails() throws Exception {
-        assertNotRetried(
-                client -> client.send("DELETE", "/v1/kv/a?cas=1", new byte[0], WAKEUP_TIMEOUT));
+        assertNotRetried(client -> client.send("DELETE", "/v1/kv/a?cas=1", new byte[0], WAKEUP_TIMEOUT));
     }
 
     @Test
     void doesNotRetryReadAfterStreamingPartOfResponse() throws Exception {
         var sink = new ByteArrayOutputStream();
-        assertNotRetried(
-                client -> client.send("GET", "/v1/kv/a", new byte[0], WAKEUP_TIMEOUT, sink));
+        assertNotRetried(client -> client.send("GET", "/v1/kv/a", new byte[0], WAKEUP_TIMEOUT, sink));
         assertThat(sink.toString(UTF_8)).isEqualTo("on");
     }
 
     /**
-     * Asserts that the request fails and is not retried when its response is truncated. An initial
-     * GET puts a connection in the pool, so that the request is sent on a reused connection. A
-     * retry would get a complete response.
+     * Asserts that the request fails and is not retried when its response is truncated. An initial GET puts a
+     * connection in the pool, so that the request is sent on a reused connection. A retry would get a complete
+     * response.
      */
-    private static void assertNotRetried(ThrowingConsumer<RegistryClient> request)
-            throws Exception {
+    private static void assertNotRetried(ThrowingConsumer<RegistryClient> request) throws Exception {
         var requests = new AtomicInteger();
-        var server =
-                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-        server.createContext(
-                "/",
-                exchange -> {
-                    String body = requests.incrementAndGet() == 2 ? "on" : "one";
-                    exchange.sendResponseHeaders(200, 3);
-                    exchange.getResponseBody().write(body.getBytes(UTF_8));
-                    exchange.getResponseBody().flush();
-                    exchange.close();
-                });
+        var server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext("/", exchange -> {
+            String body = requests.incrementAndGet() == 2 ? "on" : "one";
+            exchange.sendResponseHeaders(200, 3);
+            exchange.getResponseBody().write(body.getBytes(UTF_8));
+            exchange.getResponseBody().flush();
+            exchange.close();
+        });
         server.start();
-        try (var client =
-                new RegistryClient(
-                        URI.create("http://127.0.0.1:" + server.getAddress().getPort()), null)) {
+        try (var client = new RegistryClient(
+                URI.create("http://127.0.0.1:" + server.getAddress().getPort()), null)) {
             client.get("/v1/kv/a", WAKEUP_TIMEOUT);
             assertThatThrownBy(() -> request.accept(client)).isInstanceOf(IOException.class);
             assertThat(requests).hasValue(2);
@@ -174,29 +154,22 @@ final class RegistryClientTest {
     }
 
     /**
-     * The body of a 401 response to a write must reach the caller. The JDK's client discards that
-     * body if the request body was streamed.
+     * The body of a 401 response to a write must reach the caller. The JDK's client discards that body if the request
+     * body was streamed.
      */
     @Test
     void returnsBodyOfUnauthorizedWrite() throws Exception {
-        var server =
-                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-        server.createContext(
-                "/",
-                exchange -> {
-                    byte[] body =
-                            ("no: " + new String(exchange.getRequestBody().readAllBytes(), UTF_8))
-                                    .getBytes(UTF_8);
-                    exchange.sendResponseHeaders(401, body.length);
-                    exchange.getResponseBody().write(body);
-                    exchange.close();
-                });
+        var server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext("/", exchange -> {
+            byte[] body = ("no: " + new String(exchange.getRequestBody().readAllBytes(), UTF_8)).getBytes(UTF_8);
+            exchange.sendResponseHeaders(401, body.length);
+            exchange.getResponseBody().write(body);
+            exchange.close();
+        });
         server.start();
-        try (var client =
-                new RegistryClient(
-                        URI.create("http://127.0.0.1:" + server.getAddress().getPort()), null)) {
-            RegistryClient.Response response =
-                    client.put("/v1/acl", "me".getBytes(UTF_8), WAKEUP_TIMEOUT);
+        try (var client = new RegistryClient(
+                URI.create("http://127.0.0.1:" + server.getAddress().getPort()), null)) {
+            RegistryClient.Response response = client.put("/v1/acl", "me".getBytes(UTF_8), WAKEUP_TIMEOUT);
             assertThat(response.status()).isEqualTo(401);
             assertThat(response.text()).isEqualTo("no: me");
         } finally {

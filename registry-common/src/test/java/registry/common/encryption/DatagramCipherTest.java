@@ -15,8 +15,7 @@ class DatagramCipherTest {
     private static final byte[] HEARTBEAT = {'R', 'G', 'F', '1', 0, 1, 2, 3};
 
     private static Keyring keyring(String... keys) throws IOException {
-        Keyring ring =
-                Keyring.of(new Keyring.Config(keys[0], true, true, false, true, List.of()), null);
+        Keyring ring = Keyring.of(new Keyring.Config(keys[0], true, true, false, true, List.of()), null);
         for (String key : keys) {
             ring.install(key);
         }
@@ -27,19 +26,17 @@ class DatagramCipherTest {
     void eachReceiverAcceptsDatagramOnce() throws IOException {
         byte[] sealed = new DatagramCipher(keyring(ONE)).seal(HEARTBEAT);
         assertThat(sealed).hasSize(HEARTBEAT.length + DatagramCipher.OVERHEAD);
-        assertThat(new String(sealed, ISO_8859_1))
-                .doesNotContain(new String(HEARTBEAT, ISO_8859_1));
+        assertThat(new String(sealed, ISO_8859_1)).doesNotContain(new String(HEARTBEAT, ISO_8859_1));
         for (int i = 0; i < 2; i++) {
             var receiver = new DatagramCipher(keyring(ONE));
             assertThat(receiver.open(sealed, sealed.length)).isEqualTo(HEARTBEAT);
-            assertThat(receiver.open(sealed, sealed.length)).as("replayed datagram").isNull();
+            assertThat(receiver.open(sealed, sealed.length))
+                    .as("replayed datagram")
+                    .isNull();
         }
     }
 
-    /**
-     * Without replay protection, an attacker could keep a dead member alive by resending its old
-     * heartbeats.
-     */
+    /** Without replay protection, an attacker could keep a dead member alive by resending its old heartbeats. */
     @Test
     @SuppressWarnings("ReferenceEquality")
     void rejectsDatagramOutsideReplayWindow() throws IOException {
@@ -74,7 +71,9 @@ class DatagramCipherTest {
             assertThat(receiver.open(forged, forged.length)).as("bit %d", bit).isNull();
         }
         for (int length = 0; length < sealed.length; length++) {
-            assertThat(receiver.open(sealed, length)).as("truncated to %d bytes", length).isNull();
+            assertThat(receiver.open(sealed, length))
+                    .as("truncated to %d bytes", length)
+                    .isNull();
         }
         assertThat(receiver.open(sealed, sealed.length)).isEqualTo(HEARTBEAT);
     }
@@ -115,8 +114,7 @@ class DatagramCipherTest {
 
     @Test
     void acceptsPlaintextAndCiphertextWhenVerificationIsOff() throws IOException {
-        Keyring lenient =
-                Keyring.of(new Keyring.Config(ONE, false, false, false, true, List.of()), null);
+        Keyring lenient = Keyring.of(new Keyring.Config(ONE, false, false, false, true, List.of()), null);
         var member = new DatagramCipher(lenient);
         assertThat(member.seal(HEARTBEAT)).isEqualTo(HEARTBEAT);
         assertThat(member.open(HEARTBEAT, HEARTBEAT.length)).isEqualTo(HEARTBEAT);

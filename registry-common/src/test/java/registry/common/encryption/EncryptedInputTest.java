@@ -28,8 +28,7 @@ class EncryptedInputTest {
         forged[5] ^= 1;
         for (byte[] bad : List.of(swapped, forged)) {
             var in = new EncryptedInput(new ByteArrayInputStream(bad), key);
-            assertThatThrownBy(in::readAllBytes)
-                    .hasMessage("encrypted frame failed authentication");
+            assertThatThrownBy(in::readAllBytes).hasMessage("encrypted frame failed authentication");
         }
     }
 }

@@ -16,11 +16,11 @@ class KeyringTest {
     private static final String ONE = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
     private static final String TWO = "i0P+gFTkLPg0h53eNYjydg==";
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     private Keyring open(String configured) throws IOException {
-        return Keyring.of(
-                new Keyring.Config(configured, true, true, false, true, List.of()), file());
+        return Keyring.of(new Keyring.Config(configured, true, true, false, true, List.of()), file());
     }
 
     private Path file() {
@@ -69,10 +69,8 @@ class KeyringTest {
     void invalidOperationsLeaveKeyringUnchanged() throws IOException {
         Keyring ring = open(ONE);
         assertThatThrownBy(() -> ring.use(TWO)).hasMessage("Requested key is not in the keyring");
-        assertThatThrownBy(() -> ring.remove(ONE))
-                .hasMessage("Removing the primary key is not allowed");
-        assertThatThrownBy(() -> ring.install("AAAA"))
-                .hasMessage("key size must be 16, 24 or 32 bytes");
+        assertThatThrownBy(() -> ring.remove(ONE)).hasMessage("Removing the primary key is not allowed");
+        assertThatThrownBy(() -> ring.install("AAAA")).hasMessage("key size must be 16, 24 or 32 bytes");
         assertThatThrownBy(() -> ring.install("?")).hasMessage("illegal base64 data");
         ring.remove(TWO);
         assertThat(open("").keys()).containsExactly(ONE);

@@ -20,14 +20,10 @@ import registry.api.NodeService;
 import registry.api.json.Json;
 
 class FilterTest {
-    private static final NodeService WEB =
-            Json.read(
-                    """
+    private static final NodeService WEB = Json.read("""
                     {"ID":"web1","Service":"web","Tags":["primary","v1"],"Address":"10.0.0.1",
                      "Meta":{"version":"4","a-b":"x y"},"Port":8000,"Weights":{"Passing":1,"Warning":2}}
-                    """
-                            .getBytes(UTF_8),
-                    NodeService.class);
+                    """.getBytes(UTF_8), NodeService.class);
 
     @ParameterizedTest
     @CsvSource(
@@ -97,56 +93,46 @@ class FilterTest {
     void rejectsExcessiveDepthLengthOrRepetition() {
         String ok = "(".repeat(16) + "Port == 1" + ")".repeat(16);
         assertThat(Filter.of(ok, NodeService.class).test(WEB)).isFalse();
-        for (String bad :
-                List.of(
-                        "(" + ok + ")",
-                        "(".repeat(4000),
-                        "not ".repeat(17) + "Port == 1",
-                        "Service == " + "x".repeat(66_000),
-                        "Service matches `((a{1000}){1000}){1000}`",
-                        "Service matches `" + "(".repeat(2000) + "`",
-                        "Service matches `\\Q[\\E(a{300}){300}`",
-                        "Service matches `a{1000}(?i){9}(?i){9}`",
-                        "Service matches `a{1000}\\Q\\E{9}`",
-                        "Service matches `([]a)]{100}){100}`",
-                        "ID matches `a{1000}` or ".repeat(6) + "Port == 1",
-                        "Service matches `a**[`")) {
-            assertThatThrownBy(() -> Filter.of(bad, NodeService.class))
-                    .isInstanceOf(ApiException.class);
+        for (String bad : List.of(
+                "(" + ok + ")",
+                "(".repeat(4000),
+                "not ".repeat(17) + "Port == 1",
+                "Service == " + "x".repeat(66_000),
+                "Service matches `((a{1000}){1000}){1000}`",
+                "Service matches `" + "(".repeat(2000) + "`",
+                "Service matches `\\Q[\\E(a{300}){300}`",
+                "Service matches `a{1000}(?i){9}(?i){9}`",
+                "Service matches `a{1000}\\Q\\E{9}`",
+                "Service matches `([]a)]{100}){100}`",
+                "ID matches `a{1000}` or ".repeat(6) + "Port == 1",
+                "Service matches `a**[`")) {
+            assertThatThrownBy(() -> Filter.of(bad, NodeService.class)).isInstanceOf(ApiException.class);
         }
     }
 
-    /**
-     * These expressions must be rejected before compilation, because RE2/J would loop forever on
-     * them.
-     */
+    /** These expressions must be rejected before compilation, because RE2/J would loop forever on them. */
     @Test
     @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void rejectsCaseInsensitiveMatchOfUnfoldableCharacters() {
-        for (String regex :
-                List.of(
-                        "(?i)\u1c80",
-                        "(?si:\\x{01C88})",
-                        "(?i)\\Q\u1c84",
-                        "(?i)[b-\uffff]",
-                        "(?i)[^\\x41-\\x42--\\x{2000}]")) {
+        for (String regex : List.of(
+                "(?i)\u1c80", "(?si:\\x{01C88})", "(?i)\\Q\u1c84", "(?i)[b-\uffff]", "(?i)[^\\x41-\\x42--\\x{2000}]")) {
             assertThatThrownBy(() -> BoundedRegex.compile(regex)).hasMessageContaining("U+1C80");
         }
         for (String regex : List.of("\u1c80", "(?i)\u0432|.", "(?i)\\P{Greek}", "(?i)[^a-z]")) {
-            assertThat(BoundedRegex.compile(regex).matcher("\u1c80").find()).as(regex).isTrue();
+            assertThat(BoundedRegex.compile(regex).matcher("\u1c80").find())
+                    .as(regex)
+                    .isTrue();
         }
     }
 
     /**
-     * Filters with thousands of terms must work, because Dapr sends a single filter that lists
-     * every application it resolves.
+     * Filters with thousands of terms must work, because Dapr sends a single filter that lists every application it
+     * resolves.
      */
     @Test
     void evaluatesFilterWithThousandsOfTerms() {
-        Predicate<NodeService> any =
-                Filter.of("ID==x or ".repeat(7000) + "ID != x", NodeService.class);
-        Predicate<NodeService> all =
-                Filter.of("ID!=x and ".repeat(6000) + "ID == x", NodeService.class);
+        Predicate<NodeService> any = Filter.of("ID==x or ".repeat(7000) + "ID != x", NodeService.class);
+        Predicate<NodeService> all = Filter.of("ID!=x and ".repeat(6000) + "ID == x", NodeService.class);
         assertThat(any.test(WEB)).isTrue();
         assertThat(all.test(WEB)).isFalse();
     }
@@ -155,12 +141,14 @@ class FilterTest {
     @Test
     @Tag("verify")
     void abortsEvaluationAfterTimeout() {
-        Predicate<NodeService> costly =
-                Filter.of("Service matches `((x?){20}){20}y`", NodeService.class);
+        Predicate<NodeService> costly = Filter.of("Service matches `((x?){20}){20}y`", NodeService.class);
         byte[] json = ("{\"Service\":\"" + "x".repeat(4_096) + "\"}").getBytes(UTF_8);
         NodeService named = Json.read(json, NodeService.class);
 
-        assertThatThrownBy(() -> Stream.generate(() -> named).limit(10_000).filter(costly).count())
+        assertThatThrownBy(() -> Stream.generate(() -> named)
+                        .limit(10_000)
+                        .filter(costly)
+                        .count())
                 .isInstanceOf(ApiException.class)
                 .hasMessageContaining("timed out after 2 s");
     }
@@ -168,12 +156,8 @@ class FilterTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void rejectsComparisonThatIsTooExpensiveForOneValue(boolean isRegex) {
-        NodeService row =
-                Json.of(NodeService.class, json -> json.put("Address", "a".repeat(1_000_000)));
-        String costly =
-                isRegex
-                        ? "Address matches `(?:a?){450}b`"
-                        : "Address contains " + "a".repeat(60_000) + "b";
+        NodeService row = Json.of(NodeService.class, json -> json.put("Address", "a".repeat(1_000_000)));
+        String costly = isRegex ? "Address matches `(?:a?){450}b`" : "Address contains " + "a".repeat(60_000) + "b";
         assertThatThrownBy(() -> Filter.of(costly, NodeService.class).test(row))
                 .isInstanceOf(ApiException.class)
                 .hasMessageContaining("a value of \"Address\" has 1000000 characters");
@@ -188,13 +172,9 @@ class FilterTest {
     void timeoutAppliesWithinOneRow() {
         NodeService row = Json.of(NodeService.class, json -> json.put("ID", "a".repeat(1_000_000)));
         String costly = String.join(" or ", Collections.nCopies(1_000, "ID matches `a.b`"));
-        assertThatThrownBy(() ->
-                        Filter.of(
-                                        costly
-                                                + (" or ID contains " + "a".repeat(400) + "b")
-                                                        .repeat(100),
-                                        NodeService.class)
-                                .test(row))
+        assertThatThrownBy(() -> Filter.of(
+                                costly + (" or ID contains " + "a".repeat(400) + "b").repeat(100), NodeService.class)
+                        .test(row))
                 .hasMessageContaining("timed out after 2 s");
     }
 

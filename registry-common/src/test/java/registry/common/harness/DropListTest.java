@@ -22,8 +22,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class DropListTest {
-    @AutoClose private ServerSocket listener;
-    @AutoClose private Socket dialer;
+    @AutoClose
+    private ServerSocket listener;
+
+    @AutoClose
+    private Socket dialer;
+
     private DropList list;
     private int port;
 
@@ -42,8 +46,7 @@ class DropListTest {
     }
 
     private static void assertBlocked(Future<?> call) {
-        assertThatThrownBy(() -> call.get(30, TimeUnit.MILLISECONDS))
-                .isInstanceOf(TimeoutException.class);
+        assertThatThrownBy(() -> call.get(30, TimeUnit.MILLISECONDS)).isInstanceOf(TimeoutException.class);
     }
 
     @Test

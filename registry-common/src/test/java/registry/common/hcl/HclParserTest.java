@@ -14,8 +14,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.json.Json;
 
 class HclParserTest {
-    private static final String CONFIG =
-            """
+    private static final String CONFIG = """
             # a node
             node_name = "web-1" // behind
             server    = true
@@ -48,22 +47,19 @@ class HclParserTest {
     @Test
     void parsesConfigurationIntoJsonTree() {
         assertThat(json(CONFIG))
-                .isEqualTo(
-                        "{\"node_name\":\"web-1\",\"server\":true,\"ports\":{\"http\":8500,\"dns\":-1},"
-                                + "\"retry_join\":[\"10.0.0.1\",\"10.0.0.2\"],"
-                                + "\"service\":{\"name\":\"web\",\"port\":8080,\"meta\":{\"version\":\"1.2\"},"
-                                + "\"check\":{\"http\":\"http://localhost/${x}/\\\"q\\\"\",\"interval\":\"10s\"}},"
-                                + "\"watches\":[{\"type\":\"key\",\"key\":\"a\",\"args\":[\"sh\",\"-c\",\"cat\\n  done\\n\"]}],"
-                                + "\"limits\":{\"rpc_rate\":150.0,\"mask\":31}}");
+                .isEqualTo("{\"node_name\":\"web-1\",\"server\":true,\"ports\":{\"http\":8500,\"dns\":-1},"
+                        + "\"retry_join\":[\"10.0.0.1\",\"10.0.0.2\"],"
+                        + "\"service\":{\"name\":\"web\",\"port\":8080,\"meta\":{\"version\":\"1.2\"},"
+                        + "\"check\":{\"http\":\"http://localhost/${x}/\\\"q\\\"\",\"interval\":\"10s\"}},"
+                        + "\"watches\":[{\"type\":\"key\",\"key\":\"a\",\"args\":[\"sh\",\"-c\",\"cat\\n  done\\n\"]}],"
+                        + "\"limits\":{\"rpc_rate\":150.0,\"mask\":31}}");
     }
 
     @Test
     void collectsRepeatedBlocksIntoList() {
-        assertThat(json("a { x = 1 } a { x = 2 }\na = { x = 3 }"))
-                .isEqualTo("{\"a\":[{\"x\":1},{\"x\":2},{\"x\":3}]}");
+        assertThat(json("a { x = 1 } a { x = 2 }\na = { x = 3 }")).isEqualTo("{\"a\":[{\"x\":1},{\"x\":2},{\"x\":3}]}");
         assertThat(json("key \"a\" { policy = \"read\" }\nkey \"\" \"b\" { y = false }"))
-                .isEqualTo(
-                        "{\"key\":[{\"a\":{\"policy\":\"read\"}},{\"\":{\"b\":{\"y\":false}}}]}");
+                .isEqualTo("{\"key\":[{\"a\":{\"policy\":\"read\"}},{\"\":{\"b\":{\"y\":false}}}]}");
         assertThat(json("a = 1\na = 2")).isEqualTo("{\"a\":2}");
         assertThat(json("\"quoted name\" = 1")).isEqualTo("{\"quoted name\":1}");
     }
@@ -121,29 +117,24 @@ class HclParserTest {
                 "`a = /x`|1|5|`found \"/\", expected a value; strings must be in double quotes`",
             })
     void reportsLineAndColumnOfSyntaxError(String hcl, int line, int column, String message) {
-        assertThatThrownBy(() -> HclParser.parse(hcl))
-                .isInstanceOfSatisfying(
-                        HclParser.SyntaxException.class,
-                        e -> {
-                            assertThat(e).hasMessage(message);
-                            assertThat(e.line()).isEqualTo(line);
-                            assertThat(e.column()).isEqualTo(column);
-                        });
+        assertThatThrownBy(() -> HclParser.parse(hcl)).isInstanceOfSatisfying(HclParser.SyntaxException.class, e -> {
+            assertThat(e).hasMessage(message);
+            assertThat(e.line()).isEqualTo(line);
+            assertThat(e.column()).isEqualTo(column);
+        });
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"a {", "[", "[{b = [", "\"a\" "})
     void rejectsDeepNesting(String nest) {
-        assertThatThrownBy(() ->
-                        HclParser.parse(
-                                (nest.startsWith("[") ? "a = " : "") + nest.repeat(100_000)))
+        assertThatThrownBy(() -> HclParser.parse((nest.startsWith("[") ? "a = " : "") + nest.repeat(100_000)))
                 .isInstanceOf(HclParser.SyntaxException.class)
                 .hasMessage("nested too deeply");
     }
 
     /**
-     * The parser must reject an overlong number without converting it. Conversion takes quadratic
-     * time, and ACL rules are untrusted input.
+     * The parser must reject an overlong number without converting it. Conversion takes quadratic time, and ACL rules
+     * are untrusted input.
      */
     @Test
     void rejectsOverlongNumber() {
@@ -152,10 +143,7 @@ class HclParserTest {
                 .hasMessage("invalid number; strings must be in double quotes");
     }
 
-    /**
-     * Checks that random input either parses or fails with a syntax error on a line within the
-     * input.
-     */
+    /** Checks that random input either parses or fails with a syntax error on a line within the input. */
     @Test
     @Tag("verify")
     void throwsOnlySyntaxExceptionForRandomInput() {
@@ -173,10 +161,7 @@ class HclParserTest {
                 }
             }
             try {
-                Json.tree(
-                        HclParser.parse(text.toString())
-                                .toString()
-                                .getBytes(StandardCharsets.UTF_8));
+                Json.tree(HclParser.parse(text.toString()).toString().getBytes(StandardCharsets.UTF_8));
             } catch (HclParser.SyntaxException e) {
                 long lines = text.chars().filter(c -> c == '\n').count() + 1;
                 assertThat((long) e.line()).as("seed %d", seed).isBetween(1L, lines);

@@ -31,11 +31,7 @@ class ClusterSelectorTest {
     private long seconds;
 
     private static ServerStatus server(
-            String name,
-            String cluster,
-            Phase phase,
-            List<Recovery> ancestry,
-            List<Recovery> dismissed) {
+            String name, String cluster, Phase phase, List<Recovery> ancestry, List<Recovery> dismissed) {
         return new ServerStatus(
                 "dc1",
                 new ClusterNotes.Server(name, name, name, "10.0.0.1:8300"),
@@ -46,8 +42,7 @@ class ClusterSelectorTest {
                 false,
                 ServerStatus.Raft.NOT_RUNNING,
                 new ClusterNotes(0, List.of(), ancestry, NONE, dismissed),
-                new ServerStatus.Resources(
-                        false, new ServerStatus.Heap(1, 0, 0), 1, ServerStatus.ACL_DISABLED),
+                new ServerStatus.Resources(false, new ServerStatus.Heap(1, 0, 0), 1, ServerStatus.ACL_DISABLED),
                 List.of(),
                 "");
     }
@@ -64,31 +59,27 @@ class ClusterSelectorTest {
                 new TreeMap<>(Map.of(MembershipView.CLUSTER_ID, status.clusterId())));
     }
 
-    /**
-     * Simulates {@code duration} seconds in which only the given servers respond, and returns the
-     * selected cluster.
-     */
+    /** Simulates {@code duration} seconds in which only the given servers respond, and returns the selected cluster. */
     private String run(int duration, ServerStatus... responding) {
         var members = Arrays.stream(responding).map(ClusterSelectorTest::member).toList();
         for (int i = 0; i < duration; i++) {
             selector.update(
-                    new ClusterSelector.View(
-                            members, joinAddresses, joinTargets, List.of(responding)),
+                    new ClusterSelector.View(members, joinAddresses, joinTargets, List.of(responding)),
                     TimeUnit.SECONDS.toNanos(++seconds));
         }
         return selector.clusterId().orElse("");
     }
 
     private void restart() {
-        selector =
-                new ClusterSelector(
-                        selector.selection(), joinAddresses, TimeUnit.SECONDS.toNanos(seconds));
+        selector = new ClusterSelector(selector.selection(), joinAddresses, TimeUnit.SECONDS.toNanos(seconds));
     }
 
     @Test
     void newAgentUsesTheClusterAtItsJoinAddress() {
         selector = new ClusterSelector(Selection.NONE, joinAddresses, 0);
-        assertThat(run(60, own, ownPeer, other)).as("no join address leads to either").isEmpty();
+        assertThat(run(60, own, ownPeer, other))
+                .as("no join address leads to either")
+                .isEmpty();
         joinTargets = Set.of("x1");
         assertThat(run(1, own, ownPeer, other)).isEqualTo("other");
     }
@@ -103,10 +94,7 @@ class ClusterSelectorTest {
     @Test
     void newAgentDoesNotUseClusterThatIsKnownOnlyFromGossip() {
         selector = new ClusterSelector(Selection.NONE, joinAddresses, 0);
-        selector.update(
-                new ClusterSelector.View(
-                        List.of(member(other)), joinAddresses, Set.of("x1"), List.of()),
-                0);
+        selector.update(new ClusterSelector.View(List.of(member(other)), joinAddresses, Set.of("x1"), List.of()), 0);
         assertThat(selector.selection().clusterId()).isEmpty();
     }
 
@@ -154,7 +142,9 @@ class ClusterSelectorTest {
     @Test
     void followsSuccessorAndGoesBackOnlyIfTheRecoveryIsDismissed() {
         joinTargets = Set.of("s2");
-        assertThat(run(60, ownPeer, successor)).as("an old server still responds").isEqualTo("old");
+        assertThat(run(60, ownPeer, successor))
+                .as("an old server still responds")
+                .isEqualTo("old");
         assertThat(run(1, suspended, successor)).isEqualTo("new");
         restart();
         assertThat(run(600, ownPeer)).isEqualTo("new");

@@ -23,7 +23,9 @@ class ConnectionLimiterTest {
         assertThat(limiter.tryAcquire(ONE, "a")).isTrue();
         assertThat(limiter.tryAcquire(ONE, "b")).isTrue();
         assertThat(limiter.tryAcquire(ONE, "c")).isTrue();
-        assertThat(limiter.tryAcquire(ONE, "d")).as("exceeds the per-client limit").isFalse();
+        assertThat(limiter.tryAcquire(ONE, "d"))
+                .as("exceeds the per-client limit")
+                .isFalse();
         assertThat(limiter.tryAcquire(OTHER, "e")).isTrue();
         assertThat(evicted).isEmpty();
 
@@ -44,8 +46,10 @@ class ConnectionLimiterTest {
         for (int n = 0; n < 3; n++) {
             limiter.tryAcquire(InetAddress.ofLiteral("2001:db8::1:" + n), "host" + n);
         }
-        assertThat(limiter.tryAcquire(InetAddress.ofLiteral("2001:db8::2:0"), "same")).isFalse();
-        assertThat(limiter.tryAcquire(InetAddress.ofLiteral("2001:db8:0:1::"), "next")).isTrue();
+        assertThat(limiter.tryAcquire(InetAddress.ofLiteral("2001:db8::2:0"), "same"))
+                .isFalse();
+        assertThat(limiter.tryAcquire(InetAddress.ofLiteral("2001:db8:0:1::"), "next"))
+                .isTrue();
     }
 
     /** Compares random operations with a model of the open connections and their sizes. */
@@ -71,14 +75,10 @@ class ConnectionLimiterTest {
                 sizes.put(id, bytes);
                 sized.charge(clientOf.apply(id), id, bytes - size);
             }
-            assertThat(sizes.values().stream().mapToLong(Long::longValue).sum())
-                    .isLessThanOrEqualTo(10_000);
+            assertThat(sizes.values().stream().mapToLong(Long::longValue).sum()).isLessThanOrEqualTo(10_000);
             assertThat(sizes).containsKey(-1);
         }
-        sizes.keySet().stream()
-                .filter(id -> id >= 0)
-                .toList()
-                .forEach(id -> sized.release(clientOf.apply(id), id));
+        sizes.keySet().stream().filter(id -> id >= 0).toList().forEach(id -> sized.release(clientOf.apply(id), id));
         sizes.put(1_000, 9_900L);
         sized.tryAcquire(OTHER, 1_000, 9_900);
         assertThat(sizes).as("no bytes have leaked").containsKeys(-1, 1_000);

@@ -25,16 +25,14 @@ final class DecodingMemoryTest {
     @Test
     void largeReservationsShareOneLimitThatSmallOnesIgnore() {
         try (var first = new DecodingMemory()) {
-            assertThatThrownBy(
-                            () -> {
-                                while (true) {
-                                    first.reserve(1 << 20);
-                                }
-                            })
+            assertThatThrownBy(() -> {
+                        while (true) {
+                            first.reserve(1 << 20);
+                        }
+                    })
                     .isInstanceOf(ApiException.class);
 
-            assertThatThrownBy(() -> DecodingMemory.tree(emptyObjects(50_000)))
-                    .isInstanceOf(ApiException.class);
+            assertThatThrownBy(() -> DecodingMemory.tree(emptyObjects(50_000))).isInstanceOf(ApiException.class);
             assertThat(DecodingMemory.tree(emptyObjects(1000)).size()).isEqualTo(1001);
         }
     }

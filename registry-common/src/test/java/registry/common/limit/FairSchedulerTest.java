@@ -22,9 +22,8 @@ class FairSchedulerTest {
     private final FairScheduler scheduler = new FairScheduler(CARRIERS, Long.MAX_VALUE);
 
     /**
-     * The tasks that the scheduler has passed to the test's executor, which only collects them. The
-     * scheduler counts each task as a runnable thread until the test runs it with {@link
-     * #complete}.
+     * The tasks that the scheduler has passed to the test's executor, which only collects them. The scheduler counts
+     * each task as a runnable thread until the test runs it with {@link #complete}.
      */
     private final List<Runnable> started = new CopyOnWriteArrayList<>();
 
@@ -100,13 +99,10 @@ class FairSchedulerTest {
         var release = new CompletableFuture<Boolean>();
         var waiting = new AtomicInteger();
         for (int i = 0; i < 10 * BATCH_SIZE; i++) {
-            scheduler.execute(
-                    "watcher",
-                    Thread::startVirtualThread,
-                    () -> {
-                        waiting.incrementAndGet();
-                        release.join();
-                    });
+            scheduler.execute("watcher", Thread::startVirtualThread, () -> {
+                waiting.incrementAndGet();
+                release.join();
+            });
         }
         await().until(() -> waiting.get() == 10 * BATCH_SIZE);
         release.complete(true);
@@ -137,10 +133,9 @@ class FairSchedulerTest {
 
     @Test
     void dropsTasksOfExecutorThatWasShutDown() {
-        Executor shutDown =
-                _ -> {
-                    throw new RejectedExecutionException();
-                };
+        Executor shutDown = _ -> {
+            throw new RejectedExecutionException();
+        };
         for (int i = 0; i < 3 * BATCH_SIZE; i++) {
             scheduler.execute("client", shutDown, () -> {});
         }

@@ -44,8 +44,7 @@ class GoUrlTest {
                 "http://web/%z|invalid URL escape \"%z\""
             })
     void rejectsInvalidUrls(String text, String expectedError) {
-        assertThatThrownBy(() -> GoUrl.parse(text))
-                .hasMessage("parse \"" + text + "\": " + expectedError);
+        assertThatThrownBy(() -> GoUrl.parse(text)).hasMessage("parse \"" + text + "\": " + expectedError);
     }
 
     /** Most of these cases are examples from RFC 3986, section 5.4. */

@@ -10,14 +10,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Tests that the proxy variables are interpreted as Go interprets them. */
 class ProxyEnvironmentTest {
     private static boolean isDirect(String noProxy, String url) {
-        return ProxyEnvironment.of(
-                                Map.of(
-                                        "http_proxy",
-                                        "proxy:3128",
-                                        "HTTPS_PROXY",
-                                        "http://proxy:3128",
-                                        "no_proxy",
-                                        noProxy))
+        return ProxyEnvironment.of(Map.of(
+                                "http_proxy", "proxy:3128", "HTTPS_PROXY", "http://proxy:3128", "no_proxy", noProxy))
                         .proxyFor(GoUrl.parse(url))
                 == null;
     }
@@ -66,9 +60,7 @@ class ProxyEnvironmentTest {
 
     @Test
     void prefersUppercaseVariableAndUsesNoProxyWhenUnset() {
-        var proxies =
-                ProxyEnvironment.of(
-                        Map.of("HTTP_PROXY", "http://one:1", "http_proxy", "http://two"));
+        var proxies = ProxyEnvironment.of(Map.of("HTTP_PROXY", "http://one:1", "http_proxy", "http://two"));
         assertThat(proxies.proxyFor(GoUrl.parse("http://a")).authority()).isEqualTo("one:1");
         assertThat(proxies.proxyFor(GoUrl.parse("https://a"))).isNull();
     }

@@ -41,8 +41,8 @@ class AsyncLogStreamTest {
     private final AsyncLogStream output = new AsyncLogStream(sink, this::reportDropped);
 
     /**
-     * Records the number of dropped lines, and writes one line to simulate a warning about them.
-     * The stream must not drop this warning.
+     * Records the number of dropped lines, and writes one line to simulate a warning about them. The stream must not
+     * drop this warning.
      */
     private void reportDropped(long count) {
         dropped.addAndGet(count);

@@ -26,16 +26,12 @@ final class BackgroundWriterTest {
             var random = new Random(seed);
             var clock = new VirtualClock();
             var diskFull = new AtomicBoolean();
-            var writer =
-                    new BackgroundWriter(
-                            "test",
-                            clock,
-                            () -> {
-                                if (diskFull.get()) {
-                                    throw new IOException("disk full");
-                                }
-                                saved.add(state.get());
-                            });
+            var writer = new BackgroundWriter("test", clock, () -> {
+                if (diskFull.get()) {
+                    throw new IOException("disk full");
+                }
+                saved.add(state.get());
+            });
             for (int i = 0; i < 20; i++) {
                 state.incrementAndGet();
                 writer.request();
@@ -61,8 +57,7 @@ final class BackgroundWriterTest {
     @Test
     void flushStopsWaitingForHungWrite() {
         var disk = new Semaphore(0);
-        try (var writer =
-                new BackgroundWriter("test", Clock.SYSTEM, disk::acquireUninterruptibly)) {
+        try (var writer = new BackgroundWriter("test", Clock.SYSTEM, disk::acquireUninterruptibly)) {
             writer.request();
             await().until(disk::hasQueuedThreads);
 
@@ -76,15 +71,11 @@ final class BackgroundWriterTest {
     @Test
     void requestsDuringHungWriteShareOneWriteThatCloseCompletes() {
         var disk = new Semaphore(0);
-        var writer =
-                new BackgroundWriter(
-                        "test",
-                        Clock.SYSTEM,
-                        () -> {
-                            int value = state.get();
-                            disk.acquireUninterruptibly();
-                            saved.add(value);
-                        });
+        var writer = new BackgroundWriter("test", Clock.SYSTEM, () -> {
+            int value = state.get();
+            disk.acquireUninterruptibly();
+            saved.add(value);
+        });
         writer.request();
         await().until(disk::hasQueuedThreads);
         for (int i = 0; i < 5; i++) {

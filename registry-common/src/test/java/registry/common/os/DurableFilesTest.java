@@ -13,22 +13,19 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.testsupport.FileSyncs;
 
 class DurableFilesTest {
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     @Test
     void errorMessageIncludesFileAndReason() throws IOException {
         Path file = Files.createFile(dir.resolve("file"));
         Path missing = dir.resolve("none");
-        assertThat(errorMessageOf(() -> DurableFiles.open(missing)))
-                .isEqualTo(missing + ": no such file or directory");
-        assertThat(errorMessageOf(() -> DurableFiles.open(dir)))
-                .isEqualTo(dir + ": is a directory");
+        assertThat(errorMessageOf(() -> DurableFiles.open(missing))).isEqualTo(missing + ": no such file or directory");
+        assertThat(errorMessageOf(() -> DurableFiles.open(dir))).isEqualTo(dir + ": is a directory");
         assertThat(errorMessageOf(() -> Files.createDirectories(file)))
                 .isEqualTo(file + ": exists and is not a directory");
-        assertThat(errorMessageOf(() -> Files.delete(dir)))
-                .isEqualTo(dir + ": the directory is not empty");
-        assertThat(errorMessageOf(() -> Files.createFile(file.resolve("x"))))
-                .isEqualTo(file + "/x: Not a directory");
+        assertThat(errorMessageOf(() -> Files.delete(dir))).isEqualTo(dir + ": the directory is not empty");
+        assertThat(errorMessageOf(() -> Files.createFile(file.resolve("x")))).isEqualTo(file + "/x: Not a directory");
         assertThat(DurableFiles.explain(new IOException("broken"))).isEqualTo("broken");
     }
 
@@ -46,8 +43,7 @@ class DurableFilesTest {
         Path file = dir.resolve("a/b/file");
 
         assertThat(FileSyncs.during(dir, () -> DurableFiles.replace(file, new byte[1])))
-                .containsExactly(
-                        "sync .", "sync a", "write a/b/file.new", "sync a/b/file.new", "sync a/b");
+                .containsExactly("sync .", "sync a", "write a/b/file.new", "sync a/b/file.new", "sync a/b");
     }
 
     @Test

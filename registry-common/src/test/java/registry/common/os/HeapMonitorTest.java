@@ -17,18 +17,17 @@ class HeapMonitorTest {
     private int collections;
     private final VirtualClock clock = new VirtualClock();
 
-    private final HeapMonitor heap =
-            new HeapMonitor(
-                    160,
-                    () -> used + 10,
-                    () -> new HeapMonitor.OldGenUsage(used, collected),
-                    () -> {
-                        collections++;
-                        used = live;
-                        collected = live;
-                        clock.advance(Duration.ofNanos(10));
-                    },
-                    clock);
+    private final HeapMonitor heap = new HeapMonitor(
+            160,
+            () -> used + 10,
+            () -> new HeapMonitor.OldGenUsage(used, collected),
+            () -> {
+                collections++;
+                used = live;
+                collected = live;
+                clock.advance(Duration.ofNanos(10));
+            },
+            clock);
 
     @Test
     void doesNotCountGarbageAsUsage() {

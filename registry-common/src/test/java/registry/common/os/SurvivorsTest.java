@@ -71,8 +71,7 @@ class SurvivorsTest {
 
     @Test
     void processBlocksWhileAnyOfItsThreadsRuns() throws Exception {
-        String script =
-                """
+        String script = """
                 import ctypes, threading
                 threading.Thread(target=input).start()
                 ctypes.CDLL(None).pthread_exit(0)

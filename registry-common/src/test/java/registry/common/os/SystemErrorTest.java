@@ -21,7 +21,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 class SystemErrorTest {
     private static final InetAddress LOOPBACK = InetAddress.ofLiteral("127.0.0.1");
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @ParameterizedTest
     @EnumSource
@@ -38,15 +39,14 @@ class SystemErrorTest {
         return switch (error) {
             case ADDRESS_IN_USE -> SystemErrorTest::bindTwice;
             // This address is reserved for documentation (RFC 5737).
-            case ADDRESS_NOT_AVAILABLE ->
-                    () -> new ServerSocket(0, 1, InetAddress.ofLiteral("203.0.113.77")).close();
+            case ADDRESS_NOT_AVAILABLE -> () -> new ServerSocket(0, 1, InetAddress.ofLiteral("203.0.113.77")).close();
             case CONNECTION_REFUSED -> SystemErrorTest::connectWithoutListener;
             case CONNECTION_RESET -> SystemErrorTest::readFromAbortedConnection;
             case CONNECT_TIMEOUT -> SystemErrorTest::overflowListenBacklog;
             // Linux rejects a TCP connection to a multicast address without sending a packet.
             case NETWORK_UNREACHABLE -> () -> new Socket("224.0.0.1", 9).close();
             case NO_SUCH_FILE ->
-                    () -> new FileInputStream(directory.resolve("missing").toFile()).close();
+                () -> new FileInputStream(directory.resolve("missing").toFile()).close();
             case PERMISSION_DENIED -> SystemErrorTest::broadcastWithoutPermission;
         };
     }
@@ -88,9 +88,7 @@ class SystemErrorTest {
     private static void broadcastWithoutPermission() throws IOException {
         try (var socket = new DatagramSocket(0, LOOPBACK)) {
             socket.setBroadcast(false);
-            socket.send(
-                    new DatagramPacket(
-                            new byte[1], 1, InetAddress.ofLiteral("127.255.255.255"), 9));
+            socket.send(new DatagramPacket(new byte[1], 1, InetAddress.ofLiteral("127.255.255.255"), 9));
         }
     }
 }

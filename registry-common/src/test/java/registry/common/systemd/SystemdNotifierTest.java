@@ -21,7 +21,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class SystemdNotifierTest {
     private static final int MSG_DONTWAIT = 0x40;
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
@@ -39,7 +40,9 @@ class SystemdNotifierTest {
             notifier.status("waiting\nfor a server");
             notifier.status("waiting\nfor a server");
             assertThat(systemd.receive()).isEqualTo("STATUS=waiting for a server");
-            assertThat(systemd.receive()).as("an unchanged status is not sent again").isEmpty();
+            assertThat(systemd.receive())
+                    .as("an unchanged status is not sent again")
+                    .isEmpty();
             notifier.reloading();
             assertThat(systemd.receive()).matches("RELOADING=1\nMONOTONIC_USEC=\\d+");
             notifier.reloaded();
@@ -56,37 +59,28 @@ class SystemdNotifierTest {
         assertThat(disabled.watchdog()).isZero();
         disabled.alive();
         disabled.stopping();
-        var missingSocket = notifier(Map.of("NOTIFY_SOCKET", directory.resolve("gone").toString()));
+        var missingSocket =
+                notifier(Map.of("NOTIFY_SOCKET", directory.resolve("gone").toString()));
         missingSocket.alive();
         missingSocket.stopping();
     }
 
     @Test
     void ignoresWatchdogOfAnotherProcess() {
-        var notifier =
-                notifier(
-                        Map.of(
-                                "NOTIFY_SOCKET",
-                                directory.resolve("gone").toString(),
-                                "WATCHDOG_USEC",
-                                "30000",
-                                "WATCHDOG_PID",
-                                "8"));
+        var notifier = notifier(Map.of(
+                "NOTIFY_SOCKET", directory.resolve("gone").toString(), "WATCHDOG_USEC", "30000", "WATCHDOG_PID", "8"));
         assertThat(notifier.watchdog()).isZero();
     }
 
     private static SystemdNotifier notifier(Map<String, String> environment) {
-        return new SystemdNotifier(
-                environment,
-                7,
-                warning -> {
-                    throw new AssertionError(warning);
-                });
+        return new SystemdNotifier(environment, 7, warning -> {
+            throw new AssertionError(warning);
+        });
     }
 
     /**
-     * A Unix datagram socket that stands in for systemd. It uses native calls because the JDK does
-     * not support this socket type.
+     * A Unix datagram socket that stands in for systemd. It uses native calls because the JDK does not support this
+     * socket type.
      */
     private static final class NotifySocket implements AutoCloseable {
         private final Arena arena = Arena.ofShared();
@@ -95,20 +89,15 @@ class SystemdNotifierTest {
         private final int descriptor;
 
         @SuppressWarnings("restricted")
-        private static MethodHandle function(
-                String name, boolean returnsLong, Object... sampleArguments) {
+        private static MethodHandle function(String name, boolean returnsLong, Object... sampleArguments) {
             Linker linker = Linker.nativeLinker();
             var arguments = new java.lang.foreign.MemoryLayout[sampleArguments.length];
             for (int i = 0; i < sampleArguments.length; i++) {
-                arguments[i] =
-                        sampleArguments[i] instanceof Long
-                                ? ValueLayout.JAVA_LONG
-                                : ValueLayout.JAVA_INT;
+                arguments[i] = sampleArguments[i] instanceof Long ? ValueLayout.JAVA_LONG : ValueLayout.JAVA_INT;
             }
             return linker.downcallHandle(
                     linker.defaultLookup().findOrThrow(name),
-                    FunctionDescriptor.of(
-                            returnsLong ? ValueLayout.JAVA_LONG : ValueLayout.JAVA_INT, arguments));
+                    FunctionDescriptor.of(returnsLong ? ValueLayout.JAVA_LONG : ValueLayout.JAVA_INT, arguments));
         }
 
         NotifySocket(String name) throws Throwable {
@@ -120,10 +109,7 @@ class SystemdNotifierTest {
             MemorySegment address = arena.allocate(110);
             address.set(ValueLayout.JAVA_SHORT, 0, (short) 1);
             MemorySegment.copy(path, 0, address, ValueLayout.JAVA_BYTE, 2, path.length);
-            int bound =
-                    (int)
-                            function("bind", false, 0, 1L, 0)
-                                    .invoke(descriptor, address.address(), 2 + path.length);
+            int bound = (int) function("bind", false, 0, 1L, 0).invoke(descriptor, address.address(), 2 + path.length);
             assertThat(bound).isZero();
         }
 

@@ -58,25 +58,19 @@ final class LoopTest {
     @Test
     void retriesWhenThreadCannotBeStarted() {
         var failures = new AtomicInteger();
-        InvocationHandler limited =
-                (_, method, arguments) -> {
-                    if (method.getName().equals("start") && failures.getAndDecrement() > 0) {
-                        throw new OutOfMemoryError("unable to create native thread");
-                    }
-                    return method.invoke(clock, arguments);
-                };
+        InvocationHandler limited = (_, method, arguments) -> {
+            if (method.getName().equals("start") && failures.getAndDecrement() > 0) {
+                throw new OutOfMemoryError("unable to create native thread");
+            }
+            return method.invoke(clock, arguments);
+        };
         var limitedClock =
-                (Clock)
-                        Proxy.newProxyInstance(
-                                getClass().getClassLoader(), new Class<?>[] {Clock.class}, limited);
+                (Clock) Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {Clock.class}, limited);
         var steps = new AtomicInteger();
-        new Loop(
-                        "test",
-                        limitedClock,
-                        _ -> {
-                            steps.incrementAndGet();
-                            return Duration.ofSeconds(10);
-                        })
+        new Loop("test", limitedClock, _ -> {
+                    steps.incrementAndGet();
+                    return Duration.ofSeconds(10);
+                })
                 .start();
         failures.set(3);
 
@@ -105,13 +99,12 @@ final class LoopTest {
 
     @Test
     void retriesFailedStepAndLogsEachOutageOnce() {
-        Loop loop =
-                recording(now -> {
-                    if (now != SECONDS.toNanos(3)) {
-                        throw new IOException("disk full");
-                    }
-                    return Duration.ofSeconds(10);
-                });
+        Loop loop = recording(now -> {
+            if (now != SECONDS.toNanos(3)) {
+                throw new IOException("disk full");
+            }
+            return Duration.ofSeconds(10);
+        });
         loop.start();
         clock.advance(Duration.ofSeconds(14));
 
@@ -119,8 +112,7 @@ final class LoopTest {
         assertThat(log.list)
                 .extracting(ILoggingEvent::getFormattedMessage)
                 .hasSize(2)
-                .containsOnly(
-                        "background task failed, will retry: task=test error=\"java.io.IOException: disk full\"");
+                .containsOnly("background task failed, will retry: task=test error=\"java.io.IOException: disk full\"");
     }
 
     @Test
@@ -145,19 +137,15 @@ final class LoopTest {
     @Test
     void closeInterruptsBlockedStepWithoutLoggingFailure() throws Exception {
         var blocked = new CompletableFuture<Thread>();
-        var loop =
-                new Loop(
-                        "test",
-                        Clock.SYSTEM,
-                        now -> {
-                            blocked.complete(Thread.currentThread());
-                            try {
-                                new CountDownLatch(1).await();
-                            } catch (InterruptedException e) {
-                                throw new IOException("request aborted", e);
-                            }
-                            return Duration.ZERO;
-                        });
+        var loop = new Loop("test", Clock.SYSTEM, now -> {
+            blocked.complete(Thread.currentThread());
+            try {
+                new CountDownLatch(1).await();
+            } catch (InterruptedException e) {
+                throw new IOException("request aborted", e);
+            }
+            return Duration.ZERO;
+        });
         loop.start();
         Thread thread = blocked.get(WAIT_SECONDS, SECONDS);
         loop.close();
@@ -174,17 +162,13 @@ final class LoopTest {
         var requested = new AtomicInteger();
         var observed = new AtomicInteger();
         var running = new AtomicInteger();
-        var loop =
-                new Loop(
-                        "test",
-                        Clock.SYSTEM,
-                        now -> {
-                            assertThat(running.incrementAndGet()).isOne();
-                            observed.set(requested.get());
-                            Thread.yield();
-                            running.decrementAndGet();
-                            return Loop.UNTIL_WOKEN;
-                        });
+        var loop = new Loop("test", Clock.SYSTEM, now -> {
+            assertThat(running.incrementAndGet()).isOne();
+            observed.set(requested.get());
+            Thread.yield();
+            running.decrementAndGet();
+            return Loop.UNTIL_WOKEN;
+        });
         loop.start();
         try (loop;
                 var threads = Executors.newFixedThreadPool(callers)) {
@@ -201,8 +185,7 @@ final class LoopTest {
                         int expected = events++;
                         loop.execute(() -> {
                             if (running.get() != 0 || applied[caller]++ != expected) {
-                                throw new IllegalStateException(
-                                        "event " + expected + " overlaps or is out of order");
+                                throw new IllegalStateException("event " + expected + " overlaps or is out of order");
                             }
                         });
                     }
@@ -214,12 +197,9 @@ final class LoopTest {
     }
 
     private Loop recording(Loop.Step step) {
-        return new Loop(
-                "test",
-                clock,
-                now -> {
-                    stepSeconds.add(Duration.ofNanos(now).toSeconds());
-                    return step.run(now);
-                });
+        return new Loop("test", clock, now -> {
+            stepSeconds.add(Duration.ofNanos(now).toSeconds());
+            return step.run(now);
+        });
     }
 }

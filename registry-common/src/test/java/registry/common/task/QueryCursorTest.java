@@ -60,7 +60,6 @@ class QueryCursorTest {
         }
 
         // At most three responses in a row can advance the index.
-        assertThat(Duration.ofNanos(clock.nanos()))
-                .isGreaterThanOrEqualTo(MIN_INTERVAL.multipliedBy(queries / 4));
+        assertThat(Duration.ofNanos(clock.nanos())).isGreaterThanOrEqualTo(MIN_INTERVAL.multipliedBy(queries / 4));
     }
 }

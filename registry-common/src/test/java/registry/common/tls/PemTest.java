@@ -11,8 +11,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class PemTest {
     /** A key in the format that {@code openssl ecparam -genkey} writes. */
-    static final String KEY =
-            """
+    static final String KEY = """
             -----BEGIN EC PARAMETERS-----
             BggqhkjOPQMBBw==
             -----END EC PARAMETERS-----
@@ -23,8 +22,7 @@ class PemTest {
             -----END EC PRIVATE KEY-----
             """;
 
-    static final String CERTIFICATE =
-            """
+    static final String CERTIFICATE = """
             -----BEGIN CERTIFICATE-----
             MIIBcDCCARWgAwIBAgIUIX3AY3L16HCeMyYnihxHosT6gBgwCgYIKoZIzj0EAwIw
             DDEKMAgGA1UEAwwBeDAgFw0yNjEyMjMxNTAzMjNaGA8yMTI2MTEyOTE1MDMyM1ow
@@ -37,8 +35,7 @@ class PemTest {
             -----END CERTIFICATE-----
             """;
 
-    private static final String ENCRYPTED_KEY =
-            """
+    private static final String ENCRYPTED_KEY = """
             -----BEGIN EC PRIVATE KEY-----
             Proc-Type: 4,ENCRYPTED
             DEK-Info: AES-128-CBC,0AC8044D203ECE9E6DDDCC53A49318FC
@@ -49,7 +46,8 @@ class PemTest {
             -----END EC PRIVATE KEY-----
             """;
 
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     private Path file(String content) throws IOException {
         return Files.writeString(dir.resolve("x.pem"), content);
@@ -58,11 +56,10 @@ class PemTest {
     @Test
     void ignoresUnrelatedContent() throws IOException {
         String preamble = "Certificate:\n    Data: what openssl -text prints - and more\n";
-        for (String content :
-                new String[] {
-                    preamble + CERTIFICATE + CERTIFICATE + KEY,
-                    (KEY + preamble + CERTIFICATE + CERTIFICATE).replace("\n", "\r\n")
-                }) {
+        for (String content : new String[] {
+            preamble + CERTIFICATE + CERTIFICATE + KEY,
+            (KEY + preamble + CERTIFICATE + CERTIFICATE).replace("\n", "\r\n")
+        }) {
             Path file = file(content);
             assertThat(Pem.certificates("cert_file", file)).hasSize(2);
             assertThat(Pem.key("key_file", file).getAlgorithm()).isEqualTo("EC");

@@ -71,9 +71,8 @@ class TlsErrorTest {
     }
 
     private static Failures handshake(SSLSocket client, SSLSocket server) {
-        var onServer =
-                CompletableFuture.supplyAsync(
-                        () -> catchIOException(server::startHandshake), Thread::startVirtualThread);
+        var onServer = CompletableFuture.supplyAsync(
+                () -> catchIOException(server::startHandshake), Thread::startVirtualThread);
         return new Failures(catchIOException(client::startHandshake), onServer.join());
     }
 

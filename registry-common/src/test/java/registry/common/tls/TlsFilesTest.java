@@ -17,7 +17,9 @@ import registry.testsupport.OpenSsl;
 /** Tests the loading of certificate chains and CA directories. */
 @Tag("verify")
 class TlsFilesTest {
-    @TempDir private static Path directory;
+    @TempDir
+    private static Path directory;
+
     private static OpenSsl openSsl;
     private static TlsFile key;
 
@@ -51,8 +53,7 @@ class TlsFilesTest {
         var ca = new TlsFile("ca_file", openSsl.concatenate("ca.pem", "root"));
 
         assertThat(TlsFiles.loadKeyPair(chain, key).getCertificateChain())
-                .containsExactlyElementsOf(
-                        Pem.certificates("sent", openSsl.concatenate("sent.pem", sent)));
+                .containsExactlyElementsOf(Pem.certificates("sent", openSsl.concatenate("sent.pem", sent)));
         assertAuthorityIsRoot(new TlsFiles(ca, chain, key));
     }
 
@@ -79,9 +80,7 @@ class TlsFilesTest {
         var system = new TlsFiles(TlsFile.systemCas(link), null, null);
         assertThatThrownBy(system::paths).hasMessageContaining("the directory contains no");
 
-        Files.writeString(
-                cas.resolve("a/bad.pem"),
-                "-----BEGIN CERTIFICATE-----AAAA-----END CERTIFICATE-----");
+        Files.writeString(cas.resolve("a/bad.pem"), "-----BEGIN CERTIFICATE-----AAAA-----END CERTIFICATE-----");
         assertThatThrownBy(() -> files.load(TlsFiles.Trust.CA))
                 .hasMessageContaining(link + "/a/bad.pem: failed to parse");
     }

@@ -20,32 +20,31 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * The last known instances of one service, and the decision which of them HAProxy serves. It
- * implements "Kept instances" in {@code docs/reference/haproxy.md}. Not thread-safe.
+ * The last known instances of one service, and the decision which of them HAProxy serves. It implements "Kept
+ * instances" in {@code docs/reference/haproxy.md}. Not thread-safe.
  */
 final class CachedService {
     /** The time within which checks that fail one after another count as failing together. */
     private static final Duration FAILURE_WINDOW = Duration.ofMinutes(1);
 
     /**
-     * The time after which two instances with one address count as one process. It exceeds the time
-     * that even a slow check needs to notice a dead process.
+     * The time after which two instances with one address count as one process. It exceeds the time that even a slow
+     * check needs to notice a dead process.
      */
     private static final Duration SHARED_ADDRESS_PERIOD = Duration.ofHours(1);
 
     /**
-     * The time within which registrations and deregistrations count as one change. A change of
-     * several instances usually spans several responses.
+     * The time within which registrations and deregistrations count as one change. A change of several instances
+     * usually spans several responses.
      */
     private static final Duration REGISTRATION_GRACE_PERIOD = Duration.ofSeconds(2);
 
     /**
-     * The value of {@code index} after the registry has probably lost data. It is set when a
-     * response has no healthy instance and its index is lower than the previous one.
+     * The value of {@code index} after the registry has probably lost data. It is set when a response has no healthy
+     * instance and its index is lower than the previous one.
      *
-     * <p>Indexes are compared as unsigned numbers, so this value is higher than any real index.
-     * Each later empty response therefore also counts as data loss and is not mistaken for a
-     * deregistration.
+     * <p>Indexes are compared as unsigned numbers, so this value is higher than any real index. Each later empty
+     * response therefore also counts as data loss and is not mistaken for a deregistration.
      */
     private static final long DATA_LOST_INDEX = -1;
 
@@ -53,20 +52,21 @@ final class CachedService {
     private static final Duration QUERY_GRACE_PERIOD = Duration.ofSeconds(10);
 
     /**
-     * A fingerprint of the health query and the service settings that produced these instances.
-     * This entry is not used for a service whose current configuration has a different fingerprint.
+     * A fingerprint of the health query and the service settings that produced these instances. This entry is not used
+     * for a service whose current configuration has a different fingerprint.
      */
     final String query;
 
     /**
-     * The service configuration that {@code DesiredState} most recently used to look up this entry,
-     * or null before the first lookup.
+     * The service configuration that {@code DesiredState} most recently used to look up this entry, or null before the
+     * first lookup.
      */
-    @Nullable ServiceConfig service;
+    @Nullable
+    ServiceConfig service;
 
     /**
-     * The last resolved addresses of each host name. After a restart, these addresses are used
-     * until a DNS lookup succeeds.
+     * The last resolved addresses of each host name. After a restart, these addresses are used until a DNS lookup
+     * succeeds.
      */
     Map<String, HostAddresses> resolved = Map.of();
 
@@ -74,8 +74,8 @@ final class CachedService {
     private @Nullable Instant queryFailingSince;
 
     /**
-     * The time since which all queries have failed without a timely report from the service's
-     * datacenter that it has no leader, or null.
+     * The time since which all queries have failed without a timely report from the service's datacenter that it has no
+     * leader, or null.
      */
     private @Nullable Instant unreachableSince;
 
@@ -104,13 +104,17 @@ final class CachedService {
     private static final class KnownInstance {
         final Instant knownSince;
         DesiredServer server;
-        @Nullable Instant drainingSince;
+
+        @Nullable
+        Instant drainingSince;
 
         /** The time at which it stopped being healthy or draining, or null if it still is. */
-        @Nullable Instant leftAt;
+        @Nullable
+        Instant leftAt;
 
         /** The time since which the responses have not listed it at all. */
-        @Nullable Instant missingSince;
+        @Nullable
+        Instant missingSince;
 
         /** Whether it has failed a check since it was last healthy or draining. */
         boolean hasFailed;
@@ -140,8 +144,8 @@ final class CachedService {
         }
 
         /**
-         * Returns whether another service's instance with the same address has replaced this one,
-         * as opposed to being a second name of the same process.
+         * Returns whether another service's instance with the same address has replaced this one, as opposed to being a
+         * second name of the same process.
          */
         boolean isReplacedBy(@Nullable KnownInstance other) {
             if (leftAt == null || other == null || other.leftAt != null) {
@@ -150,8 +154,7 @@ final class CachedService {
             // A check notices a dead process late, so its successor can appear before the failure.
             return !other.knownSince.isBefore(leftAt)
                     || (other.knownSince.isAfter(leftAt.minus(SHARED_ADDRESS_PERIOD))
-                            && other.knownSince.isAfter(
-                                    knownSince.plus(REGISTRATION_GRACE_PERIOD)));
+                            && other.knownSince.isAfter(knownSince.plus(REGISTRATION_GRACE_PERIOD)));
         }
     }
 
@@ -183,8 +186,8 @@ final class CachedService {
     }
 
     /**
-     * Updates the instances from a health response. Returns whether this is the service's first
-     * response. Instances that were restored from disk do not count as a response.
+     * Updates the instances from a health response. Returns whether this is the service's first response. Instances
+     * that were restored from disk do not count as a response.
      */
     boolean applyResponse(HealthResponse response, long newIndex, Instant now) {
         boolean isFirst = lastResponseAt == null;
@@ -212,8 +215,7 @@ final class CachedService {
 
         // A lower index means that the registry was restored from a snapshot or replaced.
         // ServiceWatch has ruled out that it is caused by a missing permission.
-        boolean indexWentBackward =
-                Long.compareUnsigned(newIndex, index) < 0 && !isOtherDatacenter(newIndex);
+        boolean indexWentBackward = Long.compareUnsigned(newIndex, index) < 0 && !isOtherDatacenter(newIndex);
         index = indexWentBackward && !response.hasHealthy() ? DATA_LOST_INDEX : newIndex;
         emptySince = response.hasHealthy() ? null : requireNonNullElse(emptySince, now);
         isRegistered = !response.instances().isEmpty() || !response.failing().isEmpty();
@@ -233,22 +235,17 @@ final class CachedService {
 
     /** Returns whether the service has {@code datacenter: any} and has not failed over. */
     boolean isLocalWithFailover() {
-        return isAnyDatacenter()
-                && isKnown()
-                && (index == DATA_LOST_INDEX || AnyDatacenter.code(index) == 0);
+        return isAnyDatacenter() && isKnown() && (index == DATA_LOST_INDEX || AnyDatacenter.code(index) == 0);
     }
 
     /**
-     * Forgets the instances whose address a service with another name has taken, and returns
-     * whether there were any.
+     * Forgets the instances whose address a service with another name has taken, and returns whether there were any.
      */
     boolean dropAddressesTakenBy(CachedService other) {
         return !name().equals(other.name())
                 && known.values()
                         .removeIf(each ->
-                                each.leftAt != null
-                                        && each.isReplacedBy(
-                                                other.known.get(each.server.endpoint())));
+                                each.leftAt != null && each.isReplacedBy(other.known.get(each.server.endpoint())));
     }
 
     private String name() {
@@ -268,19 +265,15 @@ final class CachedService {
      * Records a failed query.
      *
      * @param isNoLeader whether the servers responded that they have no leader
-     * @param isOutdated whether a service {@linkplain #considersOutdated considers} this backup's
-     *     list outdated. Only a successful query ends that, because its instances may have died
-     *     meanwhile.
+     * @param isOutdated whether a service {@linkplain #considersOutdated considers} this backup's list outdated. Only a
+     *     successful query ends that, because its instances may have died meanwhile.
      */
     void recordFailure(String reason, boolean isNoLeader, boolean isOutdated, Instant now) {
         error = reason;
         // Unless the query names one datacenter, the error may come from any of them.
-        boolean namesDatacenter =
-                service != null && service.selector().datacenter() != null && !isAnyDatacenter();
+        boolean namesDatacenter = service != null && service.selector().datacenter() != null && !isAnyDatacenter();
         unreachableSince =
-                isNoLeader && namesDatacenter && !isOutdated
-                        ? null
-                        : requireNonNullElse(unreachableSince, now);
+                isNoLeader && namesDatacenter && !isOutdated ? null : requireNonNullElse(unreachableSince, now);
         queryFailingSince = queryFailingSince == null ? now : queryFailingSince;
         querySucceedingSince = null;
     }
@@ -295,8 +288,7 @@ final class CachedService {
     }
 
     private boolean isQueryStable(Instant now) {
-        return querySucceedingSince != null
-                && !now.isBefore(querySucceedingSince.plus(QUERY_GRACE_PERIOD));
+        return querySucceedingSince != null && !now.isBefore(querySucceedingSince.plus(QUERY_GRACE_PERIOD));
     }
 
     /** Returns whether a service in this one's chain of backups has a healthy instance. */
@@ -305,10 +297,9 @@ final class CachedService {
     }
 
     /**
-     * Returns whether a backup has been {@linkplain #unreachableSince unreachable} for a whole
-     * grace period in which this service's query succeeded. Comparing only the current states would
-     * move traffic whenever the agent is unavailable, because the two queries fail and recover at
-     * different times.
+     * Returns whether a backup has been {@linkplain #unreachableSince unreachable} for a whole grace period in which
+     * this service's query succeeded. Comparing only the current states would move traffic whenever the agent is
+     * unavailable, because the two queries fail and recover at different times.
      */
     boolean considersOutdated(CachedService backup, Instant now) {
         Instant stableUntil = isQueryStable(now) ? now : lastStableQueryAt;
@@ -321,12 +312,11 @@ final class CachedService {
     }
 
     /**
-     * Returns the healthy and draining instances and, if none is healthy, the instances that the
-     * default {@code on_empty} keeps.
+     * Returns the healthy and draining instances and, if none is healthy, the instances that the default
+     * {@code on_empty} keeps.
      */
     private Stream<KnownInstance> candidates(Instant now) {
-        return known.values().stream()
-                .filter(instance -> instance.leftAt == null || isLastResort(instance, now));
+        return known.values().stream().filter(instance -> instance.leftAt == null || isLastResort(instance, now));
     }
 
     private boolean isLastResort(KnownInstance instance, Instant now) {
@@ -342,15 +332,12 @@ final class CachedService {
     }
 
     /** Returns the candidates that {@code on_empty} allows, even if their drain time has passed. */
-    private Stream<KnownInstance> allowed(
-            ServiceConfig config, boolean hasHealthyBackup, Instant now) {
+    private Stream<KnownInstance> allowed(ServiceConfig config, boolean hasHealthyBackup, Instant now) {
         Retention retention = config.retention();
         boolean keeps = emptySince != null && now.isBefore(emptySince.plus(retention.onEmpty()));
         boolean dropsCritical = retention.dropsCritical() && hasHealthyBackup;
         return candidates(now)
-                .filter(instance ->
-                        instance.leftAt == null
-                                || (keeps && !(instance.hasFailed && dropsCritical)));
+                .filter(instance -> instance.leftAt == null || (keeps && !(instance.hasFailed && dropsCritical)));
     }
 
     DesiredState.View view(ServiceConfig config, boolean hasHealthyBackup, Instant now) {
@@ -365,11 +352,10 @@ final class CachedService {
                 stale |= instance.leftAt != null || lastResponseAt == null;
             }
         }
-        String reason =
-                error == null && stale && index == DATA_LOST_INDEX
-                        ? "the registry may have lost data: the query returned no healthy "
-                                + "instances, and X-Consul-Index went backward"
-                        : error;
+        String reason = error == null && stale && index == DATA_LOST_INDEX
+                ? "the registry may have lost data: the query returned no healthy "
+                        + "instances, and X-Consul-Index went backward"
+                : error;
         return new DesiredState.View(
                 config,
                 isKnown(),
@@ -379,8 +365,7 @@ final class CachedService {
                 unresolved,
                 lastResponseAt,
                 reason,
-                queryFailingSince == null
-                                || now.isBefore(queryFailingSince.plus(QUERY_GRACE_PERIOD))
+                queryFailingSince == null || now.isBefore(queryFailingSince.plus(QUERY_GRACE_PERIOD))
                         ? null
                         : queryFailingSince,
                 stale);
@@ -388,15 +373,13 @@ final class CachedService {
 
     Saved save(boolean hasHealthyBackup, Instant now) {
         Map<String, List<String>> addresses = new HashMap<>();
-        resolved.forEach((host, known) ->
-                addresses.put(
-                        host, known.current().stream().map(InetAddress::getHostAddress).toList()));
-        List<SavedInstance> instances =
-                (service == null ? candidates(now) : allowed(service, hasHealthyBackup, now))
-                        .filter(instance -> !isMissingWithoutDataLoss(instance))
-                        .filter(instance -> instance.leftAt == null || !instance.server.draining())
-                        .map(CachedService::save)
-                        .toList();
+        resolved.forEach((host, known) -> addresses.put(
+                host, known.current().stream().map(InetAddress::getHostAddress).toList()));
+        List<SavedInstance> instances = (service == null ? candidates(now) : allowed(service, hasHealthyBackup, now))
+                .filter(instance -> !isMissingWithoutDataLoss(instance))
+                .filter(instance -> instance.leftAt == null || !instance.server.draining())
+                .map(CachedService::save)
+                .toList();
         return new Saved(query, index, emptySince, addresses, instances);
     }
 
@@ -419,13 +402,8 @@ final class CachedService {
             var address = Endpoint.parseAddress(row.address());
             if (address.isPresent() && row.port() >= 1 && row.port() <= 65535) {
                 var endpoint = new Endpoint(address.get(), row.port());
-                var server =
-                        new DesiredServer(
-                                endpoint,
-                                Math.max(0, row.weight()),
-                                row.draining(),
-                                LogSanitizer.of(row.name()),
-                                row.subset());
+                var server = new DesiredServer(
+                        endpoint, Math.max(0, row.weight()), row.draining(), LogSanitizer.of(row.name()), row.subset());
                 var instance = new KnownInstance(server, Instant.EPOCH);
                 instance.drainingSince = row.drainingSince();
                 instance.leftAt = row.draining() ? null : saved.emptySince();
@@ -433,14 +411,12 @@ final class CachedService {
             }
         }
         Map<String, HostAddresses> resolved = new HashMap<>();
-        saved.resolved()
-                .forEach((host, texts) -> {
-                    List<InetAddress> addresses =
-                            texts.stream()
-                                    .flatMap(text -> Endpoint.parseAddress(text).stream())
-                                    .toList();
-                    resolved.put(host, HostAddresses.of(addresses));
-                });
+        saved.resolved().forEach((host, texts) -> {
+            List<InetAddress> addresses = texts.stream()
+                    .flatMap(text -> Endpoint.parseAddress(text).stream())
+                    .toList();
+            resolved.put(host, HostAddresses.of(addresses));
+        });
         cached.resolved = resolved;
         cached.index = saved.index();
         cached.emptySince = saved.emptySince();

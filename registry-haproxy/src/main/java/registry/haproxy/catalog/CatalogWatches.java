@@ -18,9 +18,8 @@ import registry.haproxy.config.ControllerConfig.Agents;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
- * Runs the blocking query of each service on its own virtual thread. Responses are applied to
- * {@link DesiredState}, and a callback reports the services that changed. This class is
- * thread-safe.
+ * Runs the blocking query of each service on its own virtual thread. Responses are applied to {@link DesiredState}, and
+ * a callback reports the services that changed. This class is thread-safe.
  */
 public final class CatalogWatches implements AutoCloseable {
     private final DesiredState desired;
@@ -52,8 +51,7 @@ public final class CatalogWatches implements AutoCloseable {
     /**
      * Creates an instance without watches. Call {@link #watch} to start them.
      *
-     * @param onChange called on a background thread with the key of each service whose instances
-     *     have changed
+     * @param onChange called on a background thread with the key of each service whose instances have changed
      */
     public CatalogWatches(DesiredState desired, Consumer<String> onChange, Clock clock) {
         this.clock = clock;
@@ -62,10 +60,9 @@ public final class CatalogWatches implements AutoCloseable {
     }
 
     /**
-     * Starts and stops watches so that they match the services in {@code config}. The watch of an
-     * unchanged service keeps running, because a new watch might have to read thousands of
-     * instances again, which would delay updates. If the settings for connecting to the agents have
-     * changed, all watches are restarted.
+     * Starts and stops watches so that they match the services in {@code config}. The watch of an unchanged service
+     * keeps running, because a new watch might have to read thousands of instances again, which would delay updates. If
+     * the settings for connecting to the agents have changed, all watches are restarted.
      */
     public synchronized void watch(ControllerConfig config) {
         if (!config.agents().equals(agentSettings)) {
@@ -75,19 +72,14 @@ public final class CatalogWatches implements AutoCloseable {
         }
         Set<ServiceConfig> obsolete = new HashSet<>(watches.keySet());
         config.services().forEach(obsolete::remove);
-        obsolete.forEach(service -> Objects.requireNonNull(watches.remove(service)).stop());
+        obsolete.forEach(
+                service -> Objects.requireNonNull(watches.remove(service)).stop());
         desired.retainServices(config.services());
         for (ServiceConfig service : config.services()) {
             if (!watches.containsKey(service)) {
-                var watch =
-                        new ServiceWatch(
-                                clients,
-                                service,
-                                config.agents().waitTime(),
-                                desired,
-                                onChange,
-                                clock);
-                Thread thread = Thread.ofVirtual().name("watch-" + service.key()).start(watch);
+                var watch = new ServiceWatch(clients, service, config.agents().waitTime(), desired, onChange, clock);
+                Thread thread =
+                        Thread.ofVirtual().name("watch-" + service.key()).start(watch);
                 watches.put(service, new RunningWatch(watch, thread));
             }
         }
@@ -100,24 +92,21 @@ public final class CatalogWatches implements AutoCloseable {
 
     public static List<RegistryClient> clients(ControllerConfig config) {
         return config.agents().addresses().stream()
-                .map(agent ->
-                        new RegistryClient(
-                                agent, config.agents().token(), config.agents().clientTls()))
+                .map(agent -> new RegistryClient(
+                        agent, config.agents().token(), config.agents().clientTls()))
                 .toList();
     }
 
     /**
-     * Returns the health query for a service. It does not use the {@code passing} parameter,
-     * because an instance in maintenance is not passing but must be seen in order to be drained.
-     * The controller filters the response itself.
+     * Returns the health query for a service. It does not use the {@code passing} parameter, because an instance in
+     * maintenance is not passing but must be seen in order to be drained. The controller filters the response itself.
      */
     static String path(ServiceConfig service) {
         var query = new UrlQuery();
         service.selector().tags().forEach(tag -> query.add("tag", tag));
-        service.selector()
-                .nodeMeta()
-                .forEach((key, value) -> query.add("node-meta", key + ":" + value));
-        query.addIfNotEmpty("filter", Objects.requireNonNullElse(service.selector().filter(), ""));
+        service.selector().nodeMeta().forEach((key, value) -> query.add("node-meta", key + ":" + value));
+        query.addIfNotEmpty(
+                "filter", Objects.requireNonNullElse(service.selector().filter(), ""));
         query.addIfNotEmpty("dc", Objects.requireNonNullElse(service.selector().datacenter(), ""));
         if (service.balancing().singleWriter()) {
             query.add("passing-index", "1");
@@ -126,24 +115,17 @@ public final class CatalogWatches implements AutoCloseable {
     }
 
     /**
-     * Queries each service once and returns the resulting desired state, for one-shot commands. The
-     * agents are tried in order until one responds.
+     * Queries each service once and returns the resulting desired state, for one-shot commands. The agents are tried in
+     * order until one responds.
      *
      * @throws IOException if no agent returns a usable response for a service
      */
-    public static DesiredState fetch(ControllerConfig config)
-            throws IOException, InterruptedException {
+    public static DesiredState fetch(ControllerConfig config) throws IOException, InterruptedException {
         DesiredState desired = DesiredState.of(config);
         List<RegistryClient> clients = clients(config);
         for (ServiceConfig service : config.services()) {
             try (var watch =
-                    new ServiceWatch(
-                            clients,
-                            service,
-                            config.agents().waitTime(),
-                            desired,
-                            _ -> {},
-                            Clock.SYSTEM)) {
+                    new ServiceWatch(clients, service, config.agents().waitTime(), desired, _ -> {}, Clock.SYSTEM)) {
                 watch.queryOnce();
             }
         }

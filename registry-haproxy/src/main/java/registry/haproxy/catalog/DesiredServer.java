@@ -3,12 +3,12 @@ package registry.haproxy.catalog;
 /**
  * An instance that HAProxy should serve.
  *
- * @param weight the weight of the instance. This is initially the registered weight. {@link
- *     ServerWeights} converts it to an HAProxy weight from 0 to 256.
+ * @param weight the weight of the instance. This is initially the registered weight. {@link ServerWeights} converts it
+ *     to an HAProxy weight from 0 to 256.
  * @param draining whether the instance should finish its current requests and receive no new ones
  * @param name the node name and service ID in the form {@code node/id}, escaped for display
- * @param subset the 1-based position of the instance's subset in the service's {@code split}, or
- *     {@link #NO_SUBSET} if the instance matches no subset
+ * @param subset the 1-based position of the instance's subset in the service's {@code split}, or {@link #NO_SUBSET} if
+ *     the instance matches no subset
  * @param isFormerAddress whether the instance's host name no longer resolves to the endpoint; see
  *     {@link HostAddresses#held}
  */

@@ -26,9 +26,8 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.ControllerConfig.Subset;
 
 /**
- * The instances that HAProxy should serve, derived from the last successful response for each
- * service. The state is persisted, so that the controller can restart while the registry is
- * unavailable. Thread-safe.
+ * The instances that HAProxy should serve, derived from the last successful response for each service. The state is
+ * persisted, so that the controller can restart while the registry is unavailable. Thread-safe.
  */
 public final class DesiredState {
     private static final Logger log = LoggerFactory.getLogger(DesiredState.class);
@@ -55,19 +54,16 @@ public final class DesiredState {
     /**
      * A snapshot of one service.
      *
-     * @param isKnown whether there is a response or a cached list. If not, HAProxy keeps its
-     *     servers.
+     * @param isKnown whether there is a response or a cached list. If not, HAProxy keeps its servers.
      * @param instances the instances to serve, with their registered weights
      * @param expired the addresses of the instances in maintenance whose drain time has passed
      * @param unresolved the host names whose last lookup failed
-     * @param lastResponseAt the time of the last response, or null if there has been none since
-     *     startup
-     * @param error the error of the last query, or a warning that the registry may have lost data.
-     *     Null if neither applies.
+     * @param lastResponseAt the time of the last response, or null if there has been none since startup
+     * @param error the error of the last query, or a warning that the registry may have lost data. Null if neither
+     *     applies.
      * @param queryFailingSince see {@link registry.api.HaproxyReport.Backend#queryFailingSince}
-     * @param stale whether {@code instances} holds the last known instances instead of current
-     *     ones. This happens if the registry reports no healthy instance, or if it has not
-     *     responded since startup.
+     * @param stale whether {@code instances} holds the last known instances instead of current ones. This happens if
+     *     the registry reports no healthy instance, or if it has not responded since startup.
      */
     public record View(
             ServiceConfig service,
@@ -108,10 +104,7 @@ public final class DesiredState {
         return new DesiredState(config.dataDir().resolve("last-good.json"), Clock.SYSTEM);
     }
 
-    /**
-     * Creates a desired state and loads {@code file}. The state starts empty if the file is missing
-     * or unreadable.
-     */
+    /** Creates a desired state and loads {@code file}. The state starts empty if the file is missing or unreadable. */
     public DesiredState(Path file, Clock clock) {
         this.file = file;
         this.clock = clock;
@@ -124,27 +117,24 @@ public final class DesiredState {
             return;
         }
         try {
-            for (SavedService saved : Json.read(Files.readAllBytes(file), Saved.class).services()) {
+            for (SavedService saved :
+                    Json.read(Files.readAllBytes(file), Saved.class).services()) {
                 services.put(saved.key(), CachedService.restore(saved.state()));
             }
         } catch (IOException | UncheckedIOException e) {
             log.warn(
-                    "failed to read cached instances, starting without them: path={} error=\"{}\"",
-                    file,
-                    e.toString());
+                    "failed to read cached instances, starting without them: path={} error=\"{}\"", file, e.toString());
         }
     }
 
     /**
-     * Applies a health response, and returns the keys of the services whose instances have changed.
-     * A service's first response always counts as a change. The response is ignored if the calling
-     * thread is interrupted. An interrupt means that the watch was stopped, and a new watch may
-     * already have applied a newer response.
+     * Applies a health response, and returns the keys of the services whose instances have changed. A service's first
+     * response always counts as a change. The response is ignored if the calling thread is interrupted. An interrupt
+     * means that the watch was stopped, and a new watch may already have applied a newer response.
      *
      * @param index the {@code X-Consul-Index} of the response, unsigned
      */
-    public synchronized Set<String> applyResponse(
-            ServiceConfig service, HealthResponse response, long index) {
+    public synchronized Set<String> applyResponse(ServiceConfig service, HealthResponse response, long index) {
         Set<String> changed = new LinkedHashSet<>();
         if (Thread.currentThread().isInterrupted()) {
             return changed;
@@ -174,12 +164,10 @@ public final class DesiredState {
      *
      * @param isNoLeader whether the servers responded that they have no leader
      */
-    synchronized void recordFailure(
-            ServiceConfig service, URI agent, String reason, boolean isNoLeader) {
+    synchronized void recordFailure(ServiceConfig service, URI agent, String reason, boolean isNoLeader) {
         if (!Thread.currentThread().isInterrupted()) {
             CachedService failed = entryForUpdate(service);
-            failed.recordFailure(
-                    agent + ": " + reason, isNoLeader, isOutdatedBackup(failed), clock.now());
+            failed.recordFailure(agent + ": " + reason, isNoLeader, isOutdatedBackup(failed), clock.now());
         }
     }
 
@@ -189,16 +177,16 @@ public final class DesiredState {
     }
 
     /**
-     * Returns the instances to serve. Returns an empty optional if the instances are not known yet,
-     * and an empty list if there are none.
+     * Returns the instances to serve. Returns an empty optional if the instances are not known yet, and an empty list
+     * if there are none.
      */
     synchronized Optional<List<DesiredServer>> instances(ServiceConfig service) {
         return Optional.of(view(service)).filter(View::isKnown).map(View::instances);
     }
 
     /**
-     * Returns the last resolved addresses of each of the service's host names. The addresses are
-     * returned even if the service's selectors have changed since they were stored.
+     * Returns the last resolved addresses of each of the service's host names. The addresses are returned even if the
+     * service's selectors have changed since they were stored.
      */
     synchronized Map<String, HostAddresses> resolved(String serviceKey) {
         CachedService cached = services.get(serviceKey);
@@ -206,8 +194,8 @@ public final class DesiredState {
     }
 
     /**
-     * Stores the resolved addresses of the service's host names. Does nothing if the calling thread
-     * is interrupted, because an interrupt means that the watch was stopped.
+     * Stores the resolved addresses of the service's host names. Does nothing if the calling thread is interrupted,
+     * because an interrupt means that the watch was stopped.
      */
     synchronized void setResolved(ServiceConfig service, Map<String, HostAddresses> addresses) {
         if (!Thread.currentThread().isInterrupted()) {
@@ -216,8 +204,8 @@ public final class DesiredState {
     }
 
     /**
-     * Returns the last known instances of the service, including those that have finished draining.
-     * Returns an empty list for an unknown service.
+     * Returns the last known instances of the service, including those that have finished draining. Returns an empty
+     * list for an unknown service.
      */
     synchronized List<DesiredServer> lastKnownInstances(String serviceKey) {
         CachedService cached = services.get(serviceKey);
@@ -240,8 +228,7 @@ public final class DesiredState {
 
     @GuardedBy("this")
     private boolean hasHealthyBackup(CachedService primary) {
-        return backupsOf(primary).stream()
-                .anyMatch(backup -> primary.canFailOverTo(backup, clock.now()));
+        return backupsOf(primary).stream().anyMatch(backup -> primary.canFailOverTo(backup, clock.now()));
     }
 
     @GuardedBy("this")
@@ -268,7 +255,9 @@ public final class DesiredState {
 
     @GuardedBy("this")
     private @Nullable CachedService backupOf(CachedService cached) {
-        return cached.service == null ? null : services.get(cached.service.failover().standby());
+        return cached.service == null
+                ? null
+                : services.get(cached.service.failover().standby());
     }
 
     /** Returns a consistent snapshot of several services. */
@@ -300,8 +289,8 @@ public final class DesiredState {
     }
 
     /**
-     * Returns the cache entry for the service, creating and storing one if there is none. If the
-     * stored entry was created for a different query, it is replaced with an empty entry.
+     * Returns the cache entry for the service, creating and storing one if there is none. If the stored entry was
+     * created for a different query, it is replaced with an empty entry.
      */
     @GuardedBy("this")
     private CachedService entryForUpdate(ServiceConfig service) {
@@ -311,9 +300,9 @@ public final class DesiredState {
     }
 
     /**
-     * Returns the cache entry for the service. If there is no entry, or the entry was created for a
-     * different query, this method returns a new, empty entry. The new entry does not replace the
-     * stored one, because the caller may be using an outdated configuration.
+     * Returns the cache entry for the service. If there is no entry, or the entry was created for a different query,
+     * this method returns a new, empty entry. The new entry does not replace the stored one, because the caller may be
+     * using an outdated configuration.
      */
     @GuardedBy("this")
     @SuppressWarnings("ReferenceEquality")
@@ -336,9 +325,10 @@ public final class DesiredState {
             query += " hostnames";
         }
         if (!service.balancing().split().isEmpty()) {
-            query +=
-                    " split="
-                            + service.balancing().split().stream().map(Subset::selectors).toList();
+            query += " split="
+                    + service.balancing().split().stream()
+                            .map(Subset::selectors)
+                            .toList();
         }
         if (cached == null || !cached.query.equals(query)) {
             cached = new CachedService(query, false);

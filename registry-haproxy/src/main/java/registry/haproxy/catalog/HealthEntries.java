@@ -26,8 +26,8 @@ import registry.haproxy.config.LogSanitizer;
 /**
  * The entries in the body of a response from {@code /v1/health/service/NAME}.
  *
- * @param malformed the entries with a value that does not fit its type, such as the 64-bit port
- *     that Consul accepts in a registration
+ * @param malformed the entries with a value that does not fit its type, such as the 64-bit port that Consul accepts in
+ *     a registration
  */
 record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
     static final HealthEntries NONE = new HealthEntries(List.of(), List.of());
@@ -43,11 +43,14 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
     /**
      * One instance.
      *
-     * @param passingIndex the index at which the instance became healthy, or null if the query did
-     *     not request it or the agent is Consul
+     * @param passingIndex the index at which the instance became healthy, or null if the query did not request it or
+     *     the agent is Consul
      */
     record Entry(
-            Node node, NodeService service, List<HealthCheck> checks, @Nullable Long passingIndex) {
+            Node node,
+            NodeService service,
+            List<HealthCheck> checks,
+            @Nullable Long passingIndex) {
         Entry {
             Objects.requireNonNull(node, "Node is missing");
             Objects.requireNonNull(service, "Service is missing");
@@ -77,8 +80,7 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
         return new JsonParserDelegate(Json.mapper().createParser(body)) {
             @Override
             public @Nullable JsonToken nextToken() throws IOException {
-                while (delegate.nextToken() == JsonToken.FIELD_NAME
-                        && isUnused(delegate.getParsingContext())) {
+                while (delegate.nextToken() == JsonToken.FIELD_NAME && isUnused(delegate.getParsingContext())) {
                     delegate.nextToken();
                     delegate.skipChildren();
                 }
@@ -127,8 +129,8 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
                     readable.add(READER.treeToValue(entry, Entry.class));
                 }
             } catch (JsonProcessingException e) {
-                String name =
-                        entry.at("/Node/Node").asText() + "/" + entry.at("/Service/ID").asText();
+                String name = entry.at("/Node/Node").asText() + "/"
+                        + entry.at("/Service/ID").asText();
                 String reason = "malformed registration: " + e.getOriginalMessage();
                 malformed.add(new SkippedInstance(LogSanitizer.of(name), LogSanitizer.of(reason)));
             }

@@ -24,10 +24,9 @@ import registry.common.task.Loop;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
- * Periodically resolves the host names of one service's instances with the system resolver. After a
- * failed lookup, the last addresses are kept. Lookups run in the background, but {@link #track}
- * waits up to 500 ms for new names. A slow name server therefore delays an update from the registry
- * by at most 500 ms. Thread-safe.
+ * Periodically resolves the host names of one service's instances with the system resolver. After a failed lookup, the
+ * last addresses are kept. Lookups run in the background, but {@link #track} waits up to 500 ms for new names. A slow
+ * name server therefore delays an update from the registry by at most 500 ms. Thread-safe.
  */
 final class HostResolver implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(HostResolver.class);
@@ -36,12 +35,11 @@ final class HostResolver implements AutoCloseable {
     private static final int MAX_CONCURRENT_LOOKUPS = 8;
 
     /**
-     * Platform threads for lookups, because a lookup blocks in native code and would pin the
-     * carrier of a virtual thread.
+     * Platform threads for lookups, because a lookup blocks in native code and would pin the carrier of a virtual
+     * thread.
      */
-    private static final ExecutorService LOOKUP_THREADS =
-            Executors.newCachedThreadPool(
-                    Thread.ofPlatform().name("host-resolver").daemon().factory());
+    private static final ExecutorService LOOKUP_THREADS = Executors.newCachedThreadPool(
+            Thread.ofPlatform().name("host-resolver").daemon().factory());
 
     private final ServiceConfig service;
     private final Clock clock;
@@ -62,11 +60,7 @@ final class HostResolver implements AutoCloseable {
      * @param lastKnown addresses to use until a lookup succeeds
      * @param onChange called on a background thread after an address has changed
      */
-    HostResolver(
-            ServiceConfig service,
-            Map<String, HostAddresses> lastKnown,
-            Runnable onChange,
-            Clock clock) {
+    HostResolver(ServiceConfig service, Map<String, HostAddresses> lastKnown, Runnable onChange, Clock clock) {
         this.clock = clock;
         this.service = service;
         this.addresses = new ConcurrentHashMap<>(lastKnown);
@@ -79,8 +73,8 @@ final class HostResolver implements AutoCloseable {
     }
 
     /**
-     * Replaces the set of tracked names. Blocks until the first lookup of each new name has
-     * completed, but for at most 500 ms.
+     * Replaces the set of tracked names. Blocks until the first lookup of each new name has completed, but for at most
+     * 500 ms.
      */
     void track(Set<String> names) throws InterruptedException {
         startRefreshers(names).await(FIRST_LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
@@ -97,22 +91,19 @@ final class HostResolver implements AutoCloseable {
         });
         refreshers.keySet().retainAll(names);
         addresses.keySet().retainAll(names);
-        List<String> added =
-                names.stream().filter(name -> !closed && !refreshers.containsKey(name)).toList();
+        List<String> added = names.stream()
+                .filter(name -> !closed && !refreshers.containsKey(name))
+                .toList();
         var firstLookups = new CountDownLatch(added.size());
         for (String name : added) {
             var isFirst = new AtomicBoolean(true);
-            var refresher =
-                    new Loop(
-                            "resolve-" + name,
-                            clock,
-                            _ -> {
-                                update(name);
-                                if (isFirst.getAndSet(false)) {
-                                    firstLookups.countDown();
-                                }
-                                return service.addressing().resolveInterval();
-                            });
+            var refresher = new Loop("resolve-" + name, clock, _ -> {
+                update(name);
+                if (isFirst.getAndSet(false)) {
+                    firstLookups.countDown();
+                }
+                return service.addressing().resolveInterval();
+            });
             refreshers.put(name, refresher);
             refresher.start();
         }
@@ -131,7 +122,9 @@ final class HostResolver implements AutoCloseable {
                         "failed to resolve host name: service={} host={} last_addresses={} error=\"{}\"",
                         service.key(),
                         name,
-                        before.current().stream().map(InetAddress::getHostAddress).toList(),
+                        before.current().stream()
+                                .map(InetAddress::getHostAddress)
+                                .toList(),
                         String.valueOf(e.getCause()));
             }
             after = before.afterFailure();
@@ -145,8 +138,8 @@ final class HostResolver implements AutoCloseable {
     }
 
     /**
-     * Resolves a host name and returns all of its addresses. IPv6 scope IDs are removed, because
-     * HAProxy does not accept them.
+     * Resolves a host name and returns all of its addresses. IPv6 scope IDs are removed, because HAProxy does not
+     * accept them.
      */
     private static List<InetAddress> lookUp(String name) throws UnknownHostException {
         List<InetAddress> found = new ArrayList<>();

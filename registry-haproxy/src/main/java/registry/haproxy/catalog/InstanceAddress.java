@@ -15,18 +15,14 @@ import registry.haproxy.config.LogSanitizer;
  * @param host an IP address, or a host name if the service allows host names
  */
 record InstanceAddress(String host, int port) {
-    /**
-     * A valid host name. The last label must start with a letter, because resolvers read "10.1" as
-     * an IP address.
-     */
-    private static final Pattern HOSTNAME =
-            Pattern.compile("(?=.{1,254}$)([\\w-]{1,63}\\.)*[A-Za-z][\\w-]{0,62}\\.?");
+    /** A valid host name. The last label must start with a letter, because resolvers read "10.1" as an IP address. */
+    private static final Pattern HOSTNAME = Pattern.compile("(?=.{1,254}$)([\\w-]{1,63}\\.)*[A-Za-z][\\w-]{0,62}\\.?");
 
     /**
      * Returns the validated address and port of an entry in a health response.
      *
-     * @throws IllegalArgumentException if the address or port is invalid, or if the address is a
-     *     host name and the service does not allow host names. The message gives the reason.
+     * @throws IllegalArgumentException if the address or port is invalid, or if the address is a host name and the
+     *     service does not allow host names. The message gives the reason.
      */
     static InstanceAddress of(Entry entry, ServiceConfig service) {
         int port = port(entry.service(), service);
@@ -37,13 +33,10 @@ record InstanceAddress(String host, int port) {
             address.endpoint(InetAddress.ofLiteral(host));
         } else if (!HOSTNAME.matcher(host).matches()) {
             throw new IllegalArgumentException(
-                    "address "
-                            + LogSanitizer.quoted(host)
-                            + " is not an IP address or a host name");
+                    "address " + LogSanitizer.quoted(host) + " is not an IP address or a host name");
         } else if (!service.addressing().hostnames()) {
-            throw new IllegalArgumentException(
-                    "address %s is not an IP address; set \"hostnames: true\" to resolve it"
-                            .formatted(LogSanitizer.quoted(host)));
+            throw new IllegalArgumentException("address %s is not an IP address; set \"hostnames: true\" to resolve it"
+                    .formatted(LogSanitizer.quoted(host)));
         }
         return address;
     }
@@ -58,10 +51,9 @@ record InstanceAddress(String host, int port) {
         }
         String port = instance.meta() == null ? null : instance.meta().get(key);
         if (port == null) {
-            throw new IllegalArgumentException(
-                    "port_from_meta is set to "
-                            + LogSanitizer.quoted(key)
-                            + ", but the instance's Meta has no such key");
+            throw new IllegalArgumentException("port_from_meta is set to "
+                    + LogSanitizer.quoted(key)
+                    + ", but the instance's Meta has no such key");
         }
         return parsePort(port);
     }
@@ -84,13 +76,11 @@ record InstanceAddress(String host, int port) {
      * @throws IllegalArgumentException if the host name has not been resolved
      */
     HostAddresses resolve(Map<String, HostAddresses> resolved) {
-        HostAddresses addresses =
-                Endpoint.parseAddress(host)
-                        .map(literal -> HostAddresses.of(List.of(literal)))
-                        .orElse(resolved.getOrDefault(host, HostAddresses.NONE));
+        HostAddresses addresses = Endpoint.parseAddress(host)
+                .map(literal -> HostAddresses.of(List.of(literal)))
+                .orElse(resolved.getOrDefault(host, HostAddresses.NONE));
         if (addresses.current().isEmpty()) {
-            throw new IllegalArgumentException(
-                    "host name " + LogSanitizer.quoted(host) + " has not been resolved");
+            throw new IllegalArgumentException("host name " + LogSanitizer.quoted(host) + " has not been resolved");
         }
         return addresses;
     }
@@ -104,13 +94,11 @@ record InstanceAddress(String host, int port) {
         // HAProxy treats the server address 0.0.0.0 specially: it forwards each connection to the
         // client's original destination address.
         if (address.isAnyLocalAddress() || address.isMulticastAddress()) {
-            throw new IllegalArgumentException(
-                    "address " + address.getHostAddress() + " is not a unicast address");
+            throw new IllegalArgumentException("address " + address.getHostAddress() + " is not a unicast address");
         }
         var endpoint = new Endpoint(address, port);
         if (endpoint.equals(Endpoint.UNUSED)) {
-            throw new IllegalArgumentException(
-                    "address " + endpoint + " is reserved for unused HAProxy server slots");
+            throw new IllegalArgumentException("address " + endpoint + " is reserved for unused HAProxy server slots");
         }
         return endpoint;
     }

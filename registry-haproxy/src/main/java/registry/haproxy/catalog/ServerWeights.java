@@ -12,20 +12,19 @@ import java.util.stream.Stream;
 import registry.haproxy.config.ControllerConfig.Subset;
 
 /**
- * Converts registered weights and the percentages of a {@code split} to HAProxy's server weights,
- * which are integers from 0 to 256.
+ * Converts registered weights and the percentages of a {@code split} to HAProxy's server weights, which are integers
+ * from 0 to 256.
  *
- * <p>A split is implemented with weights in a single backend. The percentages can therefore change
- * without a reload, and session persistence keeps working. The weights are computed in three steps:
+ * <p>A split is implemented with weights in a single backend. The percentages can therefore change without a reload,
+ * and session persistence keeps working. The weights are computed in three steps:
  *
  * <ol>
- *   <li>Each subset's percentage is divided among its available instances in proportion to their
- *       registered weights. If a subset has no available instance, its traffic goes to the other
- *       subsets.
+ *   <li>Each subset's percentage is divided among its available instances in proportion to their registered weights. If
+ *       a subset has no available instance, its traffic goes to the other subsets.
  *   <li>The resulting shares are scaled to the range of HAProxy's weights. See {@link #factor}.
- *   <li>The scaled shares are rounded to integers. Each instance's rounding error is added to the
- *       next instance of the same subset. This keeps the subset's total accurate even if the subset
- *       has many instances and a small percentage.
+ *   <li>The scaled shares are rounded to integers. Each instance's rounding error is added to the next instance of the
+ *       same subset. This keeps the subset's total accurate even if the subset has many instances and a small
+ *       percentage.
  * </ol>
  */
 public final class ServerWeights {
@@ -47,27 +46,24 @@ public final class ServerWeights {
     /**
      * The instances of a service, with their HAProxy weights.
      *
-     * @param withheld the instances of subsets with 0 percent that must be out of service. Weight 0
-     *     would not be enough, because HAProxy ignores it for sticky clients.
+     * @param withheld the instances of subsets with 0 percent that must be out of service. Weight 0 would not be
+     *     enough, because HAProxy ignores it for sticky clients.
      */
     public record Result(List<DesiredServer> served, List<DesiredServer> withheld) {}
 
     private ServerWeights() {}
 
     /** Returns the instances, in the same order, with the weights to set in HAProxy. */
-    public static Result assign(
-            List<DesiredServer> instances, List<Subset> split, Function<Endpoint, Health> health) {
+    public static Result assign(List<DesiredServer> instances, List<Subset> split, Function<Endpoint, Health> health) {
         if (split.isEmpty()) {
             return new Result(scale(instances), List.of());
         }
         double[] percentages = percentages(split);
         Function<DesiredServer, Health> state = instance -> health.apply(instance.endpoint());
-        Set<Health> others =
-                instances.stream()
-                        .filter(instance ->
-                                instance.takesRequests() && percentages[instance.subset()] > 0)
-                        .map(state)
-                        .collect(Collectors.toSet());
+        Set<Health> others = instances.stream()
+                .filter(instance -> instance.takesRequests() && percentages[instance.subset()] > 0)
+                .map(state)
+                .collect(Collectors.toSet());
         // A subset with 0 percent enters service when all other instances have failed, and stays
         // until one of them is up.
         boolean isExpected = others.contains(Health.ABSENT) || others.contains(Health.PENDING);
@@ -75,27 +71,25 @@ public final class ServerWeights {
         List<DesiredServer> withheld = new ArrayList<>();
         for (DesiredServer instance : instances) {
             if (percentages[instance.subset()] > 0
-                    || (!others.contains(Health.UP)
-                            && (!isExpected || state.apply(instance) != Health.ABSENT))) {
+                    || (!others.contains(Health.UP) && (!isExpected || state.apply(instance) != Health.ABSENT))) {
                 served.add(instance);
             } else if (instance.takesRequests()) {
                 withheld.add(instance.withWeight(1));
             }
         }
-        Predicate<DesiredServer> isAvailable =
-                Stream.<Predicate<DesiredServer>>of(
-                                instance -> state.apply(instance) == Health.UP,
-                                instance -> state.apply(instance) != Health.FAILED)
-                        .map(condition -> condition.and(DesiredServer::takesRequests))
-                        .filter(condition -> served.stream().anyMatch(condition))
-                        .findFirst()
-                        .orElse(DesiredServer::takesRequests);
+        Predicate<DesiredServer> isAvailable = Stream.<Predicate<DesiredServer>>of(
+                        instance -> state.apply(instance) == Health.UP,
+                        instance -> state.apply(instance) != Health.FAILED)
+                .map(condition -> condition.and(DesiredServer::takesRequests))
+                .filter(condition -> served.stream().anyMatch(condition))
+                .findFirst()
+                .orElse(DesiredServer::takesRequests);
         return new Result(split(served, percentages, isAvailable), withheld);
     }
 
     /**
-     * Scales the registered weights down to at most 256, preserving their ratios as far as
-     * possible. A positive weight never becomes 0.
+     * Scales the registered weights down to at most 256, preserving their ratios as far as possible. A positive weight
+     * never becomes 0.
      */
     private static List<DesiredServer> scale(List<DesiredServer> instances) {
         int largest = instances.stream().mapToInt(DesiredServer::weight).max().orElse(0);
@@ -111,9 +105,7 @@ public final class ServerWeights {
     }
 
     private static List<DesiredServer> split(
-            List<DesiredServer> instances,
-            double[] percentages,
-            Predicate<DesiredServer> isAvailable) {
+            List<DesiredServer> instances, double[] percentages, Predicate<DesiredServer> isAvailable) {
         List<DesiredServer> available = instances.stream().filter(isAvailable).toList();
         double[] registered = new double[percentages.length];
         available.forEach(instance -> registered[instance.subset()] += instance.weight());
@@ -141,12 +133,11 @@ public final class ServerWeights {
     }
 
     /**
-     * Returns the factor that turns shares into weights. If it can, it gives the instances of the
-     * first subset a fixed weight. A change of the percentages then changes only the weights of the
-     * other subsets, so that consistent hashing moves no client within the first.
+     * Returns the factor that turns shares into weights. If it can, it gives the instances of the first subset a fixed
+     * weight. A change of the percentages then changes only the weights of the other subsets, so that consistent
+     * hashing moves no client within the first.
      */
-    private static double factor(
-            List<DesiredServer> available, double[] shares, double[] registered) {
+    private static double factor(List<DesiredServer> available, double[] shares, double[] registered) {
         double[] largest = new double[shares.length];
         double total = 0;
         for (DesiredServer instance : available) {
@@ -154,7 +145,8 @@ public final class ServerWeights {
             largest[instance.subset()] = Math.max(largest[instance.subset()], share);
             total += share;
         }
-        double first = Arrays.stream(largest).filter(share -> share > 0).findFirst().orElse(1);
+        double first =
+                Arrays.stream(largest).filter(share -> share > 0).findFirst().orElse(1);
         double highest = Arrays.stream(largest).filter(share -> share > 0).max().orElse(1);
         for (int weight : FIXED_WEIGHTS) {
             // The total must be large enough to keep the rounding error small.
@@ -166,12 +158,13 @@ public final class ServerWeights {
     }
 
     /**
-     * Returns the percentage of each subset, indexed by {@link DesiredServer#subset}. Instances
-     * that match no subset share the remaining percentage.
+     * Returns the percentage of each subset, indexed by {@link DesiredServer#subset}. Instances that match no subset
+     * share the remaining percentage.
      */
     private static double[] percentages(List<Subset> split) {
         double[] percentages = new double[split.size() + 1];
-        percentages[DesiredServer.NO_SUBSET] = 100 - split.stream().mapToInt(Subset::percent).sum();
+        percentages[DesiredServer.NO_SUBSET] =
+                100 - split.stream().mapToInt(Subset::percent).sum();
         for (int i = 0; i < split.size(); i++) {
             percentages[i + 1] = split.get(i).percent();
         }
@@ -188,20 +181,18 @@ public final class ServerWeights {
     }
 
     /**
-     * Returns the share of the traffic that one instance receives. The instances of a subset divide
-     * the subset's share in proportion to their registered weights.
+     * Returns the share of the traffic that one instance receives. The instances of a subset divide the subset's share
+     * in proportion to their registered weights.
      */
     private static double share(DesiredServer instance, double[] shares, double[] registered) {
-        double subsetWeight =
-                Math.max(1, Math.max(registered[instance.subset()], instance.weight()));
+        double subsetWeight = Math.max(1, Math.max(registered[instance.subset()], instance.weight()));
         return shares[instance.subset()] * instance.weight() / subsetWeight;
     }
 
     /**
-     * Returns the factor by which to scale {@code values} before they are rounded to integer
-     * weights. The candidates are the factors that scale {@code largest} to an integer from 128 to
-     * 256. For each candidate, this method finds the largest relative rounding error among the
-     * values. The candidate with the smallest such error is chosen.
+     * Returns the factor by which to scale {@code values} before they are rounded to integer weights. The candidates
+     * are the factors that scale {@code largest} to an integer from 128 to 256. For each candidate, this method finds
+     * the largest relative rounding error among the values. The candidate with the smallest such error is chosen.
      */
     private static double bestFactor(double largest, double[] values) {
         double best = 0;

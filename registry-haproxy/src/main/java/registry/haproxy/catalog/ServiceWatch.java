@@ -30,9 +30,9 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * A blocking query loop that watches the instances of one service, so that changes are seen within
- * milliseconds. It retries indefinitely: after an error it fails over to the next agent, and after
- * all agents have failed it waits with exponential backoff and jitter.
+ * A blocking query loop that watches the instances of one service, so that changes are seen within milliseconds. It
+ * retries indefinitely: after an error it fails over to the next agent, and after all agents have failed it waits with
+ * exponential backoff and jitter.
  */
 final class ServiceWatch implements Runnable, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ServiceWatch.class);
@@ -47,8 +47,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     /** The maximum number of permissions that the registry accepts in one authorization request. */
     private static final int MAX_PERMISSION_CHECKS = 64;
 
-    private static final Pattern SELECTOR_PARAMETERS =
-            Pattern.compile("(?<=[?&])(tag|node-meta|filter)=[^&]*&?");
+    private static final Pattern SELECTOR_PARAMETERS = Pattern.compile("(?<=[?&])(tag|node-meta|filter)=[^&]*&?");
 
     private static final String READ_DENIED =
             "the ACL token lacks read permission for the service or its nodes, or the agent could "
@@ -65,8 +64,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private final HostResolver resolver;
 
     /**
-     * The last usable response, which is published again when a host name resolves to a new
-     * address. Only set if the service allows host names.
+     * The last usable response, which is published again when a host name resolves to a new address. Only set if the
+     * service allows host names.
      */
     @GuardedBy("this")
     private @Nullable Response lastResponse;
@@ -79,9 +78,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     /**
      * The entries of a health response.
      *
-     * @param unfiltered the entries returned by a second query that omits the service's selectors.
-     *     That query is sent only if {@code entries} contains no healthy, draining or failing
-     *     instance, so there are normally none.
+     * @param unfiltered the entries returned by a second query that omits the service's selectors. That query is sent
+     *     only if {@code entries} contains no healthy, draining or failing instance, so there are normally none.
      */
     private record Response(HealthEntries entries, HealthEntries unfiltered, long index) {}
 
@@ -101,11 +99,10 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     /**
      * Creates a watch. Call {@link #run} or {@link #queryOnce} to use it.
      *
-     * @param agents the agents to query, of which there must be at least one. The watch starts with
-     *     the first agent and switches to the next one after a failure.
-     * @param wait the {@code wait} parameter of blocking queries. A blocking query times out after
-     *     {@code wait + wait / 16} plus one second, because the server adds up to {@code wait / 16}
-     *     of jitter.
+     * @param agents the agents to query, of which there must be at least one. The watch starts with the first agent and
+     *     switches to the next one after a failure.
+     * @param wait the {@code wait} parameter of blocking queries. A blocking query times out after {@code wait + wait /
+     *     16} plus one second, because the server adds up to {@code wait / 16} of jitter.
      * @param onChange called with the key of each service whose instances have changed
      */
     ServiceWatch(
@@ -122,8 +119,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         this.wait = wait;
         this.desired = desired;
         this.onChange = onChange;
-        this.resolver =
-                new HostResolver(service, desired.resolved(service.key()), this::republish, clock);
+        this.resolver = new HostResolver(service, desired.resolved(service.key()), this::republish, clock);
     }
 
     /** Stops resolving host names. */
@@ -150,8 +146,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     }
 
     /**
-     * Queries the agents in order until one returns a usable response, and applies that response to
-     * the desired state.
+     * Queries the agents in order until one returns a usable response, and applies that response to the desired state.
      *
      * @throws IOException if all agents fail
      */
@@ -165,8 +160,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                 String context = "services." + service.key() + ": " + client.agent();
                 failure = new IOException(context + ": " + e.getMessage(), e);
                 if (rejectsFilter(client)) {
-                    throw new CatalogWatches.InvalidFilterException(
-                            context + ": " + e.getMessage());
+                    throw new CatalogWatches.InvalidFilterException(context + ": " + e.getMessage());
                 }
             }
         }
@@ -196,10 +190,9 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         String path = CatalogWatches.path(service);
         String waitParameter = (path.contains("?") ? "&" : "?") + "wait=" + GoDuration.format(wait);
         String target = path + waitParameter + "&index=" + Long.toUnsignedString(cursor.index());
-        Duration timeout =
-                cursor.index() == 0
-                        ? REQUEST_TIMEOUT
-                        : wait.multipliedBy(17).dividedBy(16).plus(TIMEOUT_MARGIN);
+        Duration timeout = cursor.index() == 0
+                ? REQUEST_TIMEOUT
+                : wait.multipliedBy(17).dividedBy(16).plus(TIMEOUT_MARGIN);
         RegistryClient.Response response;
         try {
             response = client.get(target, timeout);
@@ -231,49 +224,41 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         if (!response.isOk()) {
             String text = response.text().strip();
             String message = "status " + response.status() + ": " + text;
-            throw ErrorTexts.reportsLeaderlessServers(text)
-                    ? new NoLeaderException(message)
-                    : new IOException(message);
+            throw ErrorTexts.reportsLeaderlessServers(text) ? new NoLeaderException(message) : new IOException(message);
         }
         // Without an index, the next query would not block, and the watch would busy-loop.
-        return response.index()
-                .orElseThrow(() -> new IOException("response has no X-Consul-Index header"));
+        return response.index().orElseThrow(() -> new IOException("response has no X-Consul-Index header"));
     }
 
-    private void apply(
-            RegistryClient client,
-            String path,
-            RegistryClient.Response response,
-            long responseIndex)
+    private void apply(RegistryClient client, String path, RegistryClient.Response response, long responseIndex)
             throws IOException, InterruptedException {
         HealthEntries entries = HealthEntries.parse(response.body());
         HealthResponse health = HealthResponse.of(entries, service, resolver.addresses());
         HealthEntries unfiltered = HealthEntries.NONE;
         String unfilteredPath = SELECTOR_PARAMETERS.matcher(path).replaceAll("");
-        if (health.instances().isEmpty()
-                && health.failing().isEmpty()
-                && !unfilteredPath.equals(path)) {
+        if (health.instances().isEmpty() && health.failing().isEmpty() && !unfilteredPath.equals(path)) {
             // Repeat the query without its tag, node-meta and filter parameters. This shows whether
             // the instances were deregistered or only stopped matching those parameters.
-            unfiltered = HealthEntries.parse(client.get(unfilteredPath, REQUEST_TIMEOUT).body());
+            unfiltered = HealthEntries.parse(
+                    client.get(unfilteredPath, REQUEST_TIMEOUT).body());
         }
         boolean isEmpty = !health.hasHealthy();
-        boolean isFiltered = response.header("X-Consul-Results-Filtered-By-ACLs").isPresent();
+        boolean isFiltered =
+                response.header("X-Consul-Results-Filtered-By-ACLs").isPresent();
         // A permission that has just been restored may still have been missing during the query.
         boolean wasDenied = isDenied;
         isDenied = isEmpty && !canReadMissingInstances(client, health);
         if (isEmpty
                 && (isDenied
                         || wasDenied
-                        || (isFiltered && desired.lastKnownInstances(service.key()).isEmpty()))) {
+                        || (isFiltered
+                                && desired.lastKnownInstances(service.key()).isEmpty()))) {
             throw new IOException(READ_DENIED);
         }
         if (service.addressing().hostnames()) {
             resolveAndPublish(new Response(entries, unfiltered, responseIndex));
         } else {
-            publish(
-                    health.withUnselected(HealthResponse.of(unfiltered, service, Map.of())),
-                    responseIndex);
+            publish(health.withUnselected(HealthResponse.of(unfiltered, service, Map.of())), responseIndex);
         }
         if (isEmpty && isFiltered) {
             // The response is valid for the known instances, so a former primary has been removed.
@@ -283,12 +268,12 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     }
 
     /**
-     * Returns whether the ACL token can read the service and the nodes of the known instances that
-     * a response lacks. If not, their absence and a lower index may be the result of ACL filtering,
-     * instead of a deregistration or a loss of data.
+     * Returns whether the ACL token can read the service and the nodes of the known instances that a response lacks. If
+     * not, their absence and a lower index may be the result of ACL filtering, instead of a deregistration or a loss of
+     * data.
      *
-     * <p>At most {@code MAX_PERMISSION_CHECKS} permissions are checked: first the one for the
-     * service, and then one for each node. If no instance is missing, no request is sent.
+     * <p>At most {@code MAX_PERMISSION_CHECKS} permissions are checked: first the one for the service, and then one for
+     * each node. If no instance is missing, no request is sent.
      */
     private boolean canReadMissingInstances(RegistryClient client, HealthResponse health)
             throws IOException, InterruptedException {
@@ -305,8 +290,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             return true;
         }
         permissions.addFirst(new Permission("service", service.service(), "read"));
-        byte[] body =
-                Json.write(permissions.stream().distinct().limit(MAX_PERMISSION_CHECKS).toList());
+        byte[] body = Json.write(
+                permissions.stream().distinct().limit(MAX_PERMISSION_CHECKS).toList());
         // A token can have other permissions in another datacenter.
         String datacenter = Objects.requireNonNullElse(service.selector().datacenter(), "");
         var query = new UrlQuery();
@@ -356,8 +341,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     }
 
     /**
-     * Logs up to {@code MAX_LOGGED_SKIPS} of the skipped instances. An instance is not logged again
-     * if the previous response skipped it for the same reason.
+     * Logs up to {@code MAX_LOGGED_SKIPS} of the skipped instances. An instance is not logged again if the previous
+     * response skipped it for the same reason.
      */
     private void logNewlySkipped(List<SkippedInstance> current) {
         Set<SkippedInstance> added = new LinkedHashSet<>(current);
@@ -383,32 +368,27 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         String reason = Objects.requireNonNullElse(error.getMessage(), error.toString());
         if (cursor.failures() == 0) {
             log.warn(
-                    "service query failed, keeping last known instances: service={} "
-                            + "agent={} error=\"{}\"",
+                    "service query failed, keeping last known instances: service={} " + "agent={} error=\"{}\"",
                     service.key(),
                     client.agent(),
                     LogSanitizer.of(reason));
         }
         desired.recordFailure(
-                service,
-                client.agent(),
-                LogSanitizer.of(reason, MAX_ERROR_LENGTH),
-                error instanceof NoLeaderException);
+                service, client.agent(), LogSanitizer.of(reason, MAX_ERROR_LENGTH), error instanceof NoLeaderException);
         agentIndex = (agentIndex + 1) % agents.size();
         clock.sleep(cursor.onFailure());
     }
 
     /**
-     * Returns the delay after a failure, which is zero until every agent has been tried. The jitter
-     * keeps controllers that use the same agent from retrying simultaneously.
+     * Returns the delay after a failure, which is zero until every agent has been tried. The jitter keeps controllers
+     * that use the same agent from retrying simultaneously.
      */
     private Duration backoff(int failures) {
         if (failures % agents.size() != 0) {
             return Duration.ZERO;
         }
         int round = Math.min(failures / agents.size(), 4);
-        long millis =
-                Math.min(MIN_BACKOFF_DELAY.toMillis() << (round - 1), MAX_BACKOFF_DELAY.toMillis());
+        long millis = Math.min(MIN_BACKOFF_DELAY.toMillis() << (round - 1), MAX_BACKOFF_DELAY.toMillis());
         return Duration.ofMillis(ThreadLocalRandom.current().nextLong(millis / 2, millis + 1));
     }
 }

@@ -9,11 +9,10 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 /**
  * Orders the eligible instances of a {@code single_writer} service. The first one is the writer.
  *
- * <p>An instance is eligible when no check is critical and it matches the service's selectors.
- * Instances are ordered by the Raft index at which they became eligible, and then by node name and
- * service ID. These values come from the health response, so all controllers choose the same writer
- * regardless of their clocks, start times and missed responses. An instance that becomes eligible
- * later has a higher index, so it does not replace the current writer.
+ * <p>An instance is eligible when no check is critical and it matches the service's selectors. Instances are ordered by
+ * the Raft index at which they became eligible, and then by node name and service ID. These values come from the health
+ * response, so all controllers choose the same writer regardless of their clocks, start times and missed responses. An
+ * instance that becomes eligible later has a higher index, so it does not replace the current writer.
  */
 final class WriterOrder {
     private WriterOrder() {}

@@ -1,6 +1,5 @@
 /**
- * Blocking queries that watch services in the catalog, and the resulting list of instances that
- * HAProxy should serve.
+ * Blocking queries that watch services in the catalog, and the resulting list of instances that HAProxy should serve.
  */
 @NullMarked
 package registry.haproxy.catalog;

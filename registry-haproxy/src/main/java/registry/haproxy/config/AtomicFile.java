@@ -13,8 +13,8 @@ import java.util.Arrays;
 import registry.common.os.DurableFiles;
 
 /**
- * Atomic, durable replacement of the files that the controller writes. By default, a file is
- * readable only by its owner and group.
+ * Atomic, durable replacement of the files that the controller writes. By default, a file is readable only by its owner
+ * and group.
  */
 public final class AtomicFile {
     private static final FileAttribute<?> DEFAULT_PERMISSIONS =
@@ -27,22 +27,20 @@ public final class AtomicFile {
         write(target, content, DEFAULT_PERMISSIONS);
     }
 
-    private static void write(Path target, byte[] content, FileAttribute<?> permissions)
-            throws IOException {
+    private static void write(Path target, byte[] content, FileAttribute<?> permissions) throws IOException {
         try {
             if (!Files.exists(target) || !Arrays.equals(Files.readAllBytes(target), content)) {
                 DurableFiles.replace(target, content, permissions);
             }
         } catch (IOException e) {
-            throw new IOException(
-                    "failed to write %s: %s".formatted(target, DurableFiles.reason(e)), e);
+            throw new IOException("failed to write %s: %s".formatted(target, DurableFiles.reason(e)), e);
         }
     }
 
     /**
-     * Replaces a file that HAProxy reads, possibly as a different user. The file is not rewritten
-     * if its content is unchanged. If {@code reference} exists, its permissions are copied to the
-     * target. Its owner and group are copied too, if this process is allowed to set them.
+     * Replaces a file that HAProxy reads, possibly as a different user. The file is not rewritten if its content is
+     * unchanged. If {@code reference} exists, its permissions are copied to the target. Its owner and group are copied
+     * too, if this process is allowed to set them.
      *
      * @param reference the file whose permissions, owner and group are copied
      */

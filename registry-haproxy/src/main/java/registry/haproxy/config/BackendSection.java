@@ -7,8 +7,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The directives that apply to a {@code backend} or {@code listen} section, without comments and
- * with single spaces between words.
+ * The directives that apply to a {@code backend} or {@code listen} section, without comments and with single spaces
+ * between words.
  *
  * @param inherited the lines that the section inherits from {@code defaults}
  * @param declared the lines of the section itself
@@ -20,12 +20,11 @@ public record BackendSection(List<String> inherited, List<String> declared) {
     private static final Pattern BACKUP =
             Pattern.compile("(default-server|server(-template)? \\S+ \\S+)( .*)? backup( .*)?");
     private static final Pattern CHECK =
-            Pattern.compile(
-                    "(option (httpchk|smtpchk|ssl-hello-chk|(?!log-)\\S+-check)|(http|tcp)-check)( .*)?");
+            Pattern.compile("(option (httpchk|smtpchk|ssl-hello-chk|(?!log-)\\S+-check)|(http|tcp)-check)( .*)?");
 
     /**
-     * Parses the text that {@link ConfigTemplate#settings} returns for a section. Lines before the
-     * {@code backend} or {@code listen} header are treated as inherited from {@code defaults}.
+     * Parses the text that {@link ConfigTemplate#settings} returns for a section. Lines before the {@code backend} or
+     * {@code listen} header are treated as inherited from {@code defaults}.
      */
     public static BackendSection of(String settings) {
         List<String> lines = settings.lines().map(BackendSection::normalize).toList();
@@ -47,17 +46,16 @@ public record BackendSection(List<String> inherited, List<String> declared) {
     }
 
     /**
-     * Returns the lines that start with the given words. Lines from the {@code defaults} section
-     * come before the lines of the section itself.
+     * Returns the lines that start with the given words. Lines from the {@code defaults} section come before the lines
+     * of the section itself.
      */
     public Stream<String> lines(String words) {
-        return Stream.concat(inherited.stream(), declared.stream())
-                .filter(line -> startsWith(line, words));
+        return Stream.concat(inherited.stream(), declared.stream()).filter(line -> startsWith(line, words));
     }
 
     /**
-     * Returns the last line that starts with the given words. For a single-valued directive such as
-     * {@code mode}, this is the line that takes effect in HAProxy.
+     * Returns the last line that starts with the given words. For a single-valued directive such as {@code mode}, this
+     * is the line that takes effect in HAProxy.
      */
     public Optional<String> last(String words) {
         return lines(words).reduce((_, later) -> later);
@@ -96,17 +94,17 @@ public record BackendSection(List<String> inherited, List<String> declared) {
     }
 
     /**
-     * Returns whether the section configures a protocol-level health check, such as {@code option
-     * httpchk}. Lines that are inherited from the {@code defaults} section are not considered.
+     * Returns whether the section configures a protocol-level health check, such as {@code option httpchk}. Lines that
+     * are inherited from the {@code defaults} section are not considered.
      */
     public boolean definesCheck() {
         return declared.stream().anyMatch(CHECK.asMatchPredicate());
     }
 
     /**
-     * Returns the lines that configure a protocol-level health check, such as {@code option
-     * httpchk}. These are the section's own lines if it has any, and otherwise the lines from its
-     * {@code defaults} section. The list is empty if neither section has such lines.
+     * Returns the lines that configure a protocol-level health check, such as {@code option httpchk}. These are the
+     * section's own lines if it has any, and otherwise the lines from its {@code defaults} section. The list is empty
+     * if neither section has such lines.
      */
     public List<String> checkLines() {
         return (definesCheck() ? declared : inherited)

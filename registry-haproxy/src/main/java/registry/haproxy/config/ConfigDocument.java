@@ -20,8 +20,7 @@ import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 
 /**
- * A YAML or JSON configuration file and the validation errors found in it, each with its line
- * number. Not thread-safe.
+ * A YAML or JSON configuration file and the validation errors found in it, each with its line number. Not thread-safe.
  */
 final class ConfigDocument {
     private final Path file;
@@ -48,13 +47,11 @@ final class ConfigDocument {
                     .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                     .readTree(text);
         } catch (MismatchedInputException e) {
-            throw new InvalidConfigException(
-                    "%s:%d: found a second document; the file must contain only one"
-                            .formatted(file, e.getLocation().getLineNr()));
+            throw new InvalidConfigException("%s:%d: found a second document; the file must contain only one"
+                    .formatted(file, e.getLocation().getLineNr()));
         } catch (JsonProcessingException e) {
             String line = e.getLocation() == null ? "" : ":" + e.getLocation().getLineNr();
-            throw new InvalidConfigException(
-                    "%s%s: %s".formatted(file, line, LogSanitizer.of(describe(e), 200)));
+            throw new InvalidConfigException("%s%s: %s".formatted(file, line, LogSanitizer.of(describe(e), 200)));
         } catch (IOException e) {
             throw new InvalidConfigException(file + ": " + DurableFiles.reason(e));
         }
@@ -74,18 +71,10 @@ final class ConfigDocument {
      * @param path the location of the invalid value, such as {@code services.web.bind[0]}
      */
     void addError(String path, String message) {
-        errors.add(
-                file
-                        + ":"
-                        + lineNumber(path)
-                        + ": "
-                        + (path.isEmpty() ? "" : path + ": ")
-                        + message);
+        errors.add(file + ":" + lineNumber(path) + ": " + (path.isEmpty() ? "" : path + ": ") + message);
     }
 
-    /**
-     * Throws an {@link InvalidConfigException} that lists the recorded errors, if there are any.
-     */
+    /** Throws an {@link InvalidConfigException} that lists the recorded errors, if there are any. */
     void throwIfInvalid() {
         if (!errors.isEmpty()) {
             throw new InvalidConfigException(errors);
@@ -93,8 +82,8 @@ final class ConfigDocument {
     }
 
     /**
-     * Returns the line number of the value at {@code path} or, if the value is missing, of its
-     * innermost enclosing section.
+     * Returns the line number of the value at {@code path} or, if the value is missing, of its innermost enclosing
+     * section.
      */
     private int lineNumber(String path) {
         int line = 1;
@@ -103,9 +92,7 @@ final class ConfigDocument {
             while (in.nextToken() != null) {
                 String current = path(in.getParsingContext());
                 boolean isPrefix =
-                        path.equals(current)
-                                || path.startsWith(current + ".")
-                                || path.startsWith(current + "[");
+                        path.equals(current) || path.startsWith(current + ".") || path.startsWith(current + "[");
                 if (isPrefix && current.length() > innermost.length()) {
                     innermost = current;
                     line = in.currentTokenLocation().getLineNr();

@@ -32,22 +32,20 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.ControllerConfig.Subset;
 
 /**
- * The parser for the controller's configuration file. {@link ConfigSchema} validates individual
- * values; this class derives the defaults that depend on other keys and rejects conflicting
- * settings.
+ * The parser for the controller's configuration file. {@link ConfigSchema} validates individual values; this class
+ * derives the defaults that depend on other keys and rejects conflicting settings.
  */
 public final class ConfigReader {
-    static final JsonMapper MAPPER =
-            Json.mapper()
-                    .rebuild()
-                    .propertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE)
-                    .enable(MapperFeature.ACCEPT_CASE_INSENSITIVE_ENUMS)
-                    .enable(DeserializationFeature.ACCEPT_SINGLE_VALUE_AS_ARRAY)
-                    .build();
+    static final JsonMapper MAPPER = Json.mapper()
+            .rebuild()
+            .propertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE)
+            .enable(MapperFeature.ACCEPT_CASE_INSENSITIVE_ENUMS)
+            .enable(DeserializationFeature.ACCEPT_SINGLE_VALUE_AS_ARRAY)
+            .build();
 
     /**
-     * Maps each {@code on_empty} keyword to the time for which the last known instances are kept.
-     * The value for {@code keep} is 100 years, which in practice means indefinitely.
+     * Maps each {@code on_empty} keyword to the time for which the last known instances are kept. The value for
+     * {@code keep} is 100 years, which in practice means indefinitely.
      */
     private static final Map<String, String> ON_EMPTY = Map.of("keep", "876000h", "drop", "0s");
 
@@ -64,10 +62,8 @@ public final class ConfigReader {
     /**
      * Reads and validates a configuration file.
      *
-     * @param location the path at which the file will be installed; relative paths are resolved
-     *     against its directory
-     * @throws InvalidConfigException if the file is unreadable or invalid; the message has one line
-     *     for each error
+     * @param location the path at which the file will be installed; relative paths are resolved against its directory
+     * @throws InvalidConfigException if the file is unreadable or invalid; the message has one line for each error
      */
     public static ControllerConfig read(Path file, Path location) {
         try {
@@ -81,8 +77,7 @@ public final class ConfigReader {
 
     public static ControllerConfig parse(Path file, String text) {
         var document = new ConfigDocument(file, text);
-        Path directory =
-                Objects.requireNonNullElse(file.toAbsolutePath().getParent(), Path.of("/"));
+        Path directory = Objects.requireNonNullElse(file.toAbsolutePath().getParent(), Path.of("/"));
         JsonNode original = document.read();
         JsonNode completed = new ConfigSchema(document, directory).complete(original.deepCopy());
         document.throwIfInvalid();
@@ -103,14 +98,13 @@ public final class ConfigReader {
     }
 
     /**
-     * Prepares the validated document for conversion to {@code ControllerConfig}. Fills in the
-     * defaults that depend on other keys, reads the template, converts the frontends and services
-     * from mappings to lists, and adds the generated standby services.
+     * Prepares the validated document for conversion to {@code ControllerConfig}. Fills in the defaults that depend on
+     * other keys, reads the template, converts the frontends and services from mappings to lists, and adds the
+     * generated standby services.
      */
     private void deriveDefaults(ObjectNode root) {
         var haproxy = (ObjectNode) root.get("haproxy");
-        haproxy.putIfAbsent(
-                "state_file", TextNode.valueOf(root.get("data_dir").textValue() + "/server-state"));
+        haproxy.putIfAbsent("state_file", TextNode.valueOf(root.get("data_dir").textValue() + "/server-state"));
         if (haproxy.has("template")) {
             readTemplate(haproxy);
         } else if (!haproxy.has("files")) {
@@ -121,10 +115,7 @@ public final class ConfigReader {
         for (JsonNode frontend : root.get("frontends")) {
             JsonNode redirect = frontend.get("redirect_https");
             if (redirect.isBoolean()) {
-                ((ObjectNode) frontend)
-                        .put(
-                                "redirect_https",
-                                redirect.booleanValue() ? Integer.valueOf(443) : null);
+                ((ObjectNode) frontend).put("redirect_https", redirect.booleanValue() ? Integer.valueOf(443) : null);
             }
         }
         root.set("services", toList(root.get("services")));
@@ -141,8 +132,7 @@ public final class ConfigReader {
             check.putIfAbsent("method", TextNode.valueOf("GET"));
             // If no path is configured, any response other than a server error shows that the
             // instance is alive.
-            check.putIfAbsent(
-                    "expect", TextNode.valueOf(check.has("path") ? "200-399" : "200-499"));
+            check.putIfAbsent("expect", TextNode.valueOf(check.has("path") ? "200-399" : "200-499"));
             check.putIfAbsent("path", TextNode.valueOf("/"));
             if (service.get("single_writer").booleanValue()) {
                 IneffectiveSettings.IMPLIED_BY_SINGLE_WRITER.forEach(service::put);
@@ -152,13 +142,13 @@ public final class ConfigReader {
             JsonNode onEmpty = service.get("on_empty");
             service.put(
                     "on_empty",
-                    ON_EMPTY.getOrDefault(onEmpty.asText(), onEmpty.path("after").asText()));
+                    ON_EMPTY.getOrDefault(
+                            onEmpty.asText(), onEmpty.path("after").asText()));
         }
         Set<String> keys = new HashSet<>();
         root.get("services").forEach(service -> keys.add(service.get("key").textValue()));
         ArrayNode services = MAPPER.createArrayNode();
-        root.get("services")
-                .forEach(service -> services.addAll(withStandby((ObjectNode) service, keys)));
+        root.get("services").forEach(service -> services.addAll(withStandby((ObjectNode) service, keys)));
         root.set("services", services);
         root.set("publish", toRules(root.get("publish")));
     }
@@ -178,13 +168,12 @@ public final class ConfigReader {
     }
 
     /**
-     * Returns a list that contains the service, followed by its generated standby service if it
-     * needs one. A standby service is generated if {@code backup} names a datacenter instead of
-     * another service. It selects the instances in that datacenter, and has a backend but no
-     * frontend or routes.
+     * Returns a list that contains the service, followed by its generated standby service if it needs one. A standby
+     * service is generated if {@code backup} names a datacenter instead of another service. It selects the instances in
+     * that datacenter, and has a backend but no frontend or routes.
      *
-     * @param keys the keys of the configured services. Any other {@code backup} value is treated as
-     *     the name of a datacenter.
+     * @param keys the keys of the configured services. Any other {@code backup} value is treated as the name of a
+     *     datacenter.
      */
     private static ArrayNode withStandby(ObjectNode service, Set<String> keys) {
         ArrayNode expanded = MAPPER.createArrayNode().add(service);
@@ -202,12 +191,12 @@ public final class ConfigReader {
     }
 
     /**
-     * Converts a service from JSON to {@code ServiceConfig}. If the service's {@code backup} names
-     * a datacenter, the result also contains a generated standby service for that datacenter.
+     * Converts a service from JSON to {@code ServiceConfig}. If the service's {@code backup} names a datacenter, the
+     * result also contains a generated standby service for that datacenter.
      *
      * @param service the service, with its defaults already filled in
-     * @param keys the keys of the configured services. Any other {@code backup} value is treated as
-     *     the name of a datacenter.
+     * @param keys the keys of the configured services. Any other {@code backup} value is treated as the name of a
+     *     datacenter.
      */
     static List<ServiceConfig> services(ObjectNode service, Set<String> keys) {
         return List.of(MAPPER.convertValue(withStandby(service, keys), ServiceConfig[].class));
@@ -224,26 +213,20 @@ public final class ConfigReader {
             ConfigTemplate template = ConfigTemplate.of(file, text.replace("\r\n", "\n"));
             haproxy.putObject("template").put("text", template.text());
         } catch (IOException e) {
-            document.addError(
-                    "haproxy.template", "failed to read template: " + DurableFiles.reason(e));
+            document.addError("haproxy.template", "failed to read template: " + DurableFiles.reason(e));
         }
     }
 
-    /**
-     * Converts a mapping of sections to a list, and stores each section's name in its {@code key}
-     * field.
-     */
+    /** Converts a mapping of sections to a list, and stores each section's name in its {@code key} field. */
     private static ArrayNode toList(JsonNode sections) {
         ArrayNode list = MAPPER.createArrayNode();
-        sections.properties()
-                .forEach(entry ->
-                        list.add(((ObjectNode) entry.getValue()).put("key", entry.getKey())));
+        sections.properties().forEach(entry -> list.add(((ObjectNode) entry.getValue()).put("key", entry.getKey())));
         return list;
     }
 
     /**
-     * Reports settings that conflict with each other or refer to something undefined. This includes
-     * settings that HAProxy would accept but never use.
+     * Reports settings that conflict with each other or refer to something undefined. This includes settings that
+     * HAProxy would accept but never use.
      */
     private void checkConflicts(ControllerConfig config) {
         AgentsTls tls = config.agents().tls();
@@ -257,8 +240,7 @@ public final class ConfigReader {
             checkUnique(owners, "frontends." + frontend.key(), "bind", frontend.bind());
             if (frontend.bind().isEmpty() && config.haproxy().generated().template() == null) {
                 document.addError(
-                        "frontends." + frontend.key() + ".bind",
-                        "missing: set the address that HAProxy listens on");
+                        "frontends." + frontend.key() + ".bind", "missing: set the address that HAProxy listens on");
             }
         }
 
@@ -279,9 +261,7 @@ public final class ConfigReader {
                 backup = services.get(backup.failover().standby());
             }
             if (backup != null) {
-                document.addError(
-                        path + ".backup",
-                        "backup services form a cycle that includes " + backup.key());
+                document.addError(path + ".backup", "backup services form a cycle that includes " + backup.key());
             }
             if (!service.listener().bind().isEmpty() && frontendKeys.contains(service.key())) {
                 document.addError(
@@ -293,8 +273,7 @@ public final class ConfigReader {
             }
             checkUnique(owners, path, "bind", service.listener().bind());
             validateSplit(path, service.balancing().split());
-            service.routes()
-                    .forEach(route -> checkRoute(path, service, route, frontendKeys, owners));
+            service.routes().forEach(route -> checkRoute(path, service, route, frontendKeys, owners));
         }
         for (FrontendConfig frontend : config.frontends()) {
             String key = frontend.defaultService();
@@ -333,19 +312,16 @@ public final class ConfigReader {
         }
     }
 
-    private void checkRule(
-            String path, PublishRule rule, Set<String> frontendKeys, Map<String, String> owners) {
+    private void checkRule(String path, PublishRule rule, Set<String> frontendKeys, Map<String, String> owners) {
         if (!frontendKeys.contains(rule.frontend())) {
-            document.addError(
-                    path + ".frontend",
-                    "\"" + rule.frontend() + "\" is not defined under frontends");
+            document.addError(path + ".frontend", "\"" + rule.frontend() + "\" is not defined under frontends");
         }
         if (!(rule.host() + rule.path()).contains(PublishRule.PLACEHOLDER)) {
             document.addError(
-                    path + ".host",
-                    "expected {name} in host or path, as in \"{name}.example.org\" or \"/api/{name}\"");
+                    path + ".host", "expected {name} in host or path, as in \"{name}.example.org\" or \"/api/{name}\"");
         }
-        validateSplit(path, rule.services("name", Set.of()).getFirst().balancing().split());
+        validateSplit(
+                path, rule.services("name", Set.of()).getFirst().balancing().split());
         checkUnique(
                 owners,
                 path,
@@ -356,9 +332,7 @@ public final class ConfigReader {
     private void validateSplit(String path, List<Subset> split) {
         int total = split.stream().mapToInt(Subset::percent).sum();
         if (total > 100) {
-            document.addError(
-                    path + ".split",
-                    "the percentages add up to " + total + ", expected at most 100");
+            document.addError(path + ".split", "the percentages add up to " + total + ", expected at most 100");
         }
         for (int i = 0; i < split.size(); i++) {
             Subset subset = split.get(i);
@@ -378,30 +352,22 @@ public final class ConfigReader {
         }
     }
 
-    private void checkUnique(
-            Map<String, String> owners, String path, String kind, List<String> values) {
+    private void checkUnique(Map<String, String> owners, String path, String kind, List<String> values) {
         for (String value : values) {
             String owner = owners.putIfAbsent(kind + value, path);
             if (owner != null && !owner.equals(path)) {
-                document.addError(
-                        path, "%s \"%s\" is already used by %s".formatted(kind, value, owner));
+                document.addError(path, "%s \"%s\" is already used by %s".formatted(kind, value, owner));
             }
         }
     }
 
     private void checkRoute(
-            String path,
-            ServiceConfig service,
-            Route route,
-            Set<String> frontendKeys,
-            Map<String, String> owners) {
+            String path, ServiceConfig service, Route route, Set<String> frontendKeys, Map<String, String> owners) {
         if (service.mode() != Mode.HTTP) {
             document.addError(path + ".route", "routes require \"mode: http\"");
         }
         if (!frontendKeys.contains(route.frontend())) {
-            document.addError(
-                    path + ".route.frontend",
-                    "\"" + route.frontend() + "\" is not defined under frontends");
+            document.addError(path + ".route.frontend", "\"" + route.frontend() + "\" is not defined under frontends");
         }
         checkUnique(owners, path, "in frontend " + route.frontend() + ", route", route.keys());
     }

@@ -18,17 +18,16 @@ import registry.api.json.Json;
 import registry.common.net.GoUrl;
 
 /**
- * Validates a configuration file against {@code registry-haproxy.schema.json}. That JSON Schema
- * defines the type and default of each configuration key. Text editors can use it too.
+ * Validates a configuration file against {@code registry-haproxy.schema.json}. That JSON Schema defines the type and
+ * default of each configuration key. Text editors can use it too.
  *
- * <p>This class supports only the JSON Schema keywords that occur in that file. Three keywords have
- * a special meaning:
+ * <p>This class supports only the JSON Schema keywords that occur in that file. Three keywords have a special meaning:
  *
  * <ul>
  *   <li>{@code title} describes the expected value in error messages.
  *   <li>{@code minDuration} is the lower bound of a duration.
- *   <li>{@code format} with the value {@code path} marks a path, which is resolved against the
- *       directory of the configuration file.
+ *   <li>{@code format} with the value {@code path} marks a path, which is resolved against the directory of the
+ *       configuration file.
  * </ul>
  */
 public final class ConfigSchema {
@@ -50,8 +49,7 @@ public final class ConfigSchema {
     }
 
     public static String text() {
-        try (InputStream in =
-                ConfigSchema.class.getResourceAsStream("/registry-haproxy.schema.json")) {
+        try (InputStream in = ConfigSchema.class.getResourceAsStream("/registry-haproxy.schema.json")) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -59,8 +57,8 @@ public final class ConfigSchema {
     }
 
     /**
-     * Validates the document, fills in its defaults in place, and returns it. Errors are recorded
-     * in the {@link ConfigDocument}.
+     * Validates the document, fills in its defaults in place, and returns it. Errors are recorded in the
+     * {@link ConfigDocument}.
      */
     JsonNode complete(JsonNode document) {
         return complete("", document, ROOT);
@@ -69,12 +67,7 @@ public final class ConfigSchema {
     private JsonNode complete(String path, JsonNode value, JsonNode schema) {
         JsonNode rules = resolve(schema, value);
         if (!matches(value, rules)) {
-            source.addError(
-                    path,
-                    "expected "
-                            + describeExpected(rules)
-                            + ", found "
-                            + describeValue(path, value));
+            source.addError(path, "expected " + describeExpected(rules) + ", found " + describeValue(path, value));
         } else if (value instanceof ObjectNode section) {
             validateKeys(path, section, rules);
             applyDefaults(path, section, rules);
@@ -83,7 +76,8 @@ public final class ConfigSchema {
                 list.set(i, complete(path + "[" + i + "]", list.get(i), rules.get("items")));
             }
         } else if (rules.path("format").asText().equals("path")) {
-            return TextNode.valueOf(directory.resolve(value.textValue()).normalize().toString());
+            return TextNode.valueOf(
+                    directory.resolve(value.textValue()).normalize().toString());
         }
         return value;
     }
@@ -95,8 +89,7 @@ public final class ConfigSchema {
             String keyPath = ConfigDocument.join(path, key);
             if (rules.has("propertyNames")) {
                 complete(keyPath, TextNode.valueOf(key), rules.get("propertyNames"));
-                field.setValue(
-                        complete(keyPath, field.getValue(), rules.get("additionalProperties")));
+                field.setValue(complete(keyPath, field.getValue(), rules.get("additionalProperties")));
             } else if (known.has(key)) {
                 field.setValue(complete(keyPath, field.getValue(), known.get(key)));
             } else {
@@ -112,27 +105,25 @@ public final class ConfigSchema {
             JsonNode defaultValue = key.getValue().get("default");
             if (defaultValue != null && !section.has(key.getKey())) {
                 String keyPath = ConfigDocument.join(path, key.getKey());
-                section.set(
-                        key.getKey(), complete(keyPath, defaultValue.deepCopy(), key.getValue()));
+                section.set(key.getKey(), complete(keyPath, defaultValue.deepCopy(), key.getValue()));
             }
         }
         for (JsonNode key : rules.path("required")) {
             if (!section.has(key.textValue())) {
                 JsonNode description = rules.at("/properties/" + key.textValue() + "/description");
-                source.addError(
-                        ConfigDocument.join(path, key.textValue()),
-                        "missing: " + description.asText());
+                source.addError(ConfigDocument.join(path, key.textValue()), "missing: " + description.asText());
             }
         }
     }
 
     /**
-     * Returns the schema with {@code $ref} resolved. For {@code oneOf}, returns the first
-     * alternative that matches the value, or the first alternative if none matches.
+     * Returns the schema with {@code $ref} resolved. For {@code oneOf}, returns the first alternative that matches the
+     * value, or the first alternative if none matches.
      */
     private static JsonNode resolve(JsonNode schema, JsonNode value) {
         if (schema.has("$ref")) {
-            ObjectNode rules = ROOT.at(schema.get("$ref").textValue().substring(1)).deepCopy();
+            ObjectNode rules =
+                    ROOT.at(schema.get("$ref").textValue().substring(1)).deepCopy();
             JsonNode properties = rules.path("properties").deepCopy();
             rules.setAll((ObjectNode) schema);
             if (properties instanceof ObjectNode merged && schema.has("properties")) {
@@ -160,19 +151,19 @@ public final class ConfigSchema {
         }
         return switch (rules.get("type").textValue()) {
             case "object" ->
-                    value.isObject() && value.size() >= rules.path("minProperties").asInt();
-            case "array" -> value.isArray() && value.size() >= rules.path("minItems").asInt();
+                value.isObject() && value.size() >= rules.path("minProperties").asInt();
+            case "array" ->
+                value.isArray() && value.size() >= rules.path("minItems").asInt();
             case "boolean" -> value.isBoolean();
             case "integer" ->
-                    value.canConvertToInt()
-                            && value.isIntegralNumber()
-                            && value.intValue() >= rules.get("minimum").intValue()
-                            && value.intValue() <= rules.get("maximum").intValue();
+                value.canConvertToInt()
+                        && value.isIntegralNumber()
+                        && value.intValue() >= rules.get("minimum").intValue()
+                        && value.intValue() <= rules.get("maximum").intValue();
             default ->
-                    value.isTextual()
-                            && value.textValue().matches(rules.get("pattern").textValue())
-                            && (!rules.has("minDuration")
-                                    || isInRange(value.textValue(), rules.get("minDuration")));
+                value.isTextual()
+                        && value.textValue().matches(rules.get("pattern").textValue())
+                        && (!rules.has("minDuration") || isInRange(value.textValue(), rules.get("minDuration")));
         };
     }
 
@@ -193,7 +184,8 @@ public final class ConfigSchema {
         if (rules.has("minDuration")) {
             return "%s, from %s to 576h"
                     .formatted(
-                            rules.get("title").textValue(), rules.get("minDuration").textValue());
+                            rules.get("title").textValue(),
+                            rules.get("minDuration").textValue());
         }
         if (rules.has("title")) {
             return rules.get("title").textValue();
@@ -216,10 +208,8 @@ public final class ConfigSchema {
             case ARRAY -> value.isEmpty() ? "nothing" : "a list";
             case NULL, MISSING -> "nothing";
             case STRING ->
-                    LogSanitizer.quoted(
-                            path.startsWith("agents")
-                                    ? GoUrl.withoutPassword(value.textValue())
-                                    : value.textValue());
+                LogSanitizer.quoted(
+                        path.startsWith("agents") ? GoUrl.withoutPassword(value.textValue()) : value.textValue());
             default -> value.toString();
         };
     }

@@ -14,26 +14,23 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A user-written {@code haproxy.cfg} into which the controller inserts generated lines. A line that
- * contains only {@code @global}, {@code @defaults}, {@code @frontends}, {@code @backend KEY} or
- * {@code @servers KEY} is a directive and is replaced by generated lines. If the file has no
- * {@code @global} directive, the directive is added at the end of the last global section. If the
- * file has no global section either, a global section with the directive is added at the top.
+ * A user-written {@code haproxy.cfg} into which the controller inserts generated lines. A line that contains only
+ * {@code @global}, {@code @defaults}, {@code @frontends}, {@code @backend KEY} or {@code @servers KEY} is a directive
+ * and is replaced by generated lines. If the file has no {@code @global} directive, the directive is added at the end
+ * of the last global section. If the file has no global section either, a global section with the directive is added at
+ * the top.
  *
- * @param text the text of the template. It contains no unknown directives, and no control
- *     characters other than tabs and newlines.
+ * @param text the text of the template. It contains no unknown directives, and no control characters other than tabs
+ *     and newlines.
  */
 public record ConfigTemplate(String text) {
-    private static final Pattern DIRECTIVE =
-            Pattern.compile("\\s*@([a-z]+)(?:\\s+([^\\s#]+))?\\s*(?:#.*)?");
+    private static final Pattern DIRECTIVE = Pattern.compile("\\s*@([a-z]+)(?:\\s+([^\\s#]+))?\\s*(?:#.*)?");
     private static final Pattern SECTION =
-            Pattern.compile(
-                    "^\\s*(global|defaults|frontend|backend|listen|peers|resolvers|userlist|mailers|program"
-                            + "|cache|ring|http-errors|fcgi-app|log-forward|log-profile|crt-store|traces|acme)"
-                            + "(?=\\s|$)(\\s+[^\\s#]+)?");
+            Pattern.compile("^\\s*(global|defaults|frontend|backend|listen|peers|resolvers|userlist|mailers|program"
+                    + "|cache|ring|http-errors|fcgi-app|log-forward|log-profile|crt-store|traces|acme)"
+                    + "(?=\\s|$)(\\s+[^\\s#]+)?");
 
-    private static final Pattern DEFAULTS_HEADER =
-            Pattern.compile("(?m)^[ \\t]*defaults([ \\t].*)?\\n");
+    private static final Pattern DEFAULTS_HEADER = Pattern.compile("(?m)^[ \\t]*defaults([ \\t].*)?\\n");
 
     /** A function that returns the lines that replace a template directive. */
     public interface DirectiveExpander {
@@ -43,8 +40,7 @@ public record ConfigTemplate(String text) {
     /**
      * Parses and validates a template.
      *
-     * @throws InvalidConfigException if the template is invalid; each error includes the file name
-     *     and line number
+     * @throws InvalidConfigException if the template is invalid; each error includes the file name and line number
      */
     static ConfigTemplate of(String file, String text) {
         List<String> problems = new ArrayList<>();
@@ -62,10 +58,7 @@ public record ConfigTemplate(String text) {
             Matcher directive = DIRECTIVE.matcher(line);
             if (directive.matches()) {
                 String problem =
-                        validateDirective(
-                                directive.group(1),
-                                directive.group(2),
-                                sections.get(lineNumber - 1));
+                        validateDirective(directive.group(1), directive.group(2), sections.get(lineNumber - 1));
                 if (problem != null) {
                     problems.add(location + problem);
                 }
@@ -73,15 +66,12 @@ public record ConfigTemplate(String text) {
             }
             String name = sections.get(lineNumber - 1).replaceFirst(".* ", "");
             if (line.matches("\\s*server\\s+srv\\d+\\s.*") && hasServersDirective(text, name)) {
-                problems.add(
-                        location
-                                + "server names of the form srvN are reserved for @servers; rename this server");
+                problems.add(location + "server names of the form srvN are reserved for @servers; rename this server");
             }
             if (!line.strip().startsWith("#") && line.contains("{{")) {
-                problems.add(
-                        location
-                                + "\"{{\" template syntax is not supported; use @servers KEY for the "
-                                + "servers of a service, and \"${NAME}\" for an environment variable");
+                problems.add(location
+                        + "\"{{\" template syntax is not supported; use @servers KEY for the "
+                        + "servers of a service, and \"${NAME}\" for an environment variable");
             }
             lines.add(line);
         }
@@ -95,10 +85,7 @@ public record ConfigTemplate(String text) {
         return new ConfigTemplate(String.join("\n", lines));
     }
 
-    /**
-     * Returns, for each line, the header of the section that contains it, such as {@code listen
-     * web}.
-     */
+    /** Returns, for each line, the header of the section that contains it, such as {@code listen web}. */
     private static List<String> sections(String text) {
         List<String> sections = new ArrayList<>();
         String section = "";
@@ -113,9 +100,9 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * Returns the effective settings of each {@code backend} and {@code listen} section of an
-     * HAProxy configuration, by section name. Each value is the text of the inherited {@code
-     * defaults} section, followed by the text of the section itself.
+     * Returns the effective settings of each {@code backend} and {@code listen} section of an HAProxy configuration, by
+     * section name. Each value is the text of the inherited {@code defaults} section, followed by the text of the
+     * section itself.
      */
     public static Map<String, String> settings(String text) {
         Map<String, String> settings = new HashMap<>();
@@ -140,16 +127,12 @@ public record ConfigTemplate(String text) {
         return settings;
     }
 
-    private static @Nullable String validateDirective(
-            String word, @Nullable String key, String section) {
+    private static @Nullable String validateDirective(String word, @Nullable String key, String section) {
         return switch (word) {
-            case "global", "defaults", "frontends" ->
-                    key == null ? null : "@" + word + " does not take an argument";
+            case "global", "defaults", "frontends" -> key == null ? null : "@" + word + " does not take an argument";
             case "backend", "servers" -> {
                 if (key == null) {
-                    yield "@"
-                            + word
-                            + " requires the key of a service (its name under \"services\") as an argument";
+                    yield "@" + word + " requires the key of a service (its name under \"services\") as an argument";
                 }
                 yield word.equals("backend") || section.endsWith(" " + key)
                         ? null
@@ -157,16 +140,14 @@ public record ConfigTemplate(String text) {
                                 .formatted(LogSanitizer.of(key), section);
             }
             default ->
-                    "@"
-                            + LogSanitizer.of(word)
-                            + " is not one of @global, @defaults, @frontends, @backend, @servers";
+                "@" + LogSanitizer.of(word) + " is not one of @global, @defaults, @frontends, @backend, @servers";
         };
     }
 
     /**
-     * Returns a copy of the template with the missing frontend and backend directives added. If
-     * {@code @frontends} is missing, it is appended. A {@code @backend} directive is appended for
-     * each given service that has neither a {@code @backend} nor a {@code @servers} directive.
+     * Returns a copy of the template with the missing frontend and backend directives added. If {@code @frontends} is
+     * missing, it is appended. A {@code @backend} directive is appended for each given service that has neither a
+     * {@code @backend} nor a {@code @servers} directive.
      */
     public ConfigTemplate withServices(Collection<String> services) {
         Set<String> placed = serviceDirectives().keySet();
@@ -181,17 +162,16 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * Returns a copy of the template with a directive that marks where the controller's internal
-     * frontends are generated. If possible, the position is chosen so that these frontends do not
-     * inherit the user's {@code defaults}.
+     * Returns a copy of the template with a directive that marks where the controller's internal frontends are
+     * generated. If possible, the position is chosen so that these frontends do not inherit the user's
+     * {@code defaults}.
      *
-     * <p>Normally, {@code @isolated} is inserted before the user's first {@code defaults} section.
-     * The internal frontends can then have their own {@code defaults} section. The generated
-     * section does not affect the rest of the file, because the user's {@code defaults} section
-     * follows and replaces it.
+     * <p>Normally, {@code @isolated} is inserted before the user's first {@code defaults} section. The internal
+     * frontends can then have their own {@code defaults} section. The generated section does not affect the rest of the
+     * file, because the user's {@code defaults} section follows and replaces it.
      *
-     * <p>If the template has no {@code defaults} section, or if the first one is inside an {@code
-     * .if} block, {@code @internal} is appended to the template instead.
+     * <p>If the template has no {@code defaults} section, or if the first one is inside an {@code .if} block,
+     * {@code @internal} is appended to the template instead.
      */
     public ConfigTemplate withInternalSections() {
         Matcher header = DEFAULTS_HEADER.matcher(text);
@@ -209,9 +189,8 @@ public record ConfigTemplate(String text) {
     }
 
     /**
-     * Returns a map from the key of each service in the template to the directive that refers to
-     * it. The value is {@code backend} for {@code @backend KEY}, and {@code servers} for
-     * {@code @servers KEY}.
+     * Returns a map from the key of each service in the template to the directive that refers to it. The value is
+     * {@code backend} for {@code @backend KEY}, and {@code servers} for {@code @servers KEY}.
      */
     public Map<String, String> serviceDirectives() {
         Map<String, String> directives = new TreeMap<>();
@@ -223,8 +202,7 @@ public record ConfigTemplate(String text) {
 
     private static boolean hasServersDirective(String text, String key) {
         return directives(text)
-                .anyMatch(directive ->
-                        directive.group(1).equals("servers") && key.equals(directive.group(2)));
+                .anyMatch(directive -> directive.group(1).equals("servers") && key.equals(directive.group(2)));
     }
 
     private static Stream<Matcher> directives(String text) {
@@ -243,15 +221,14 @@ public record ConfigTemplate(String text) {
 
     public String render(DirectiveExpander expander) {
         var out = new StringBuilder();
-        text.lines()
-                .forEach(line -> {
-                    Matcher directive = DIRECTIVE.matcher(line);
-                    if (directive.matches()) {
-                        out.append(expander.expand(directive.group(1), directive.group(2)));
-                    } else {
-                        out.append(line).append('\n');
-                    }
-                });
+        text.lines().forEach(line -> {
+            Matcher directive = DIRECTIVE.matcher(line);
+            if (directive.matches()) {
+                out.append(expander.expand(directive.group(1), directive.group(2)));
+            } else {
+                out.append(line).append('\n');
+            }
+        });
         return out.toString();
     }
 }

@@ -19,16 +19,15 @@ import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 
 /**
- * The validated configuration of the controller. The components of this record and its nested
- * records correspond to the keys in {@code registry-haproxy.schema.json}. A component is null if
- * its key is absent and has no default. A component with {@code @JsonUnwrapped} groups related keys
- * that have no section of their own in the file.
+ * The validated configuration of the controller. The components of this record and its nested records correspond to the
+ * keys in {@code registry-haproxy.schema.json}. A component is null if its key is absent and has no default. A
+ * component with {@code @JsonUnwrapped} groups related keys that have no section of their own in the file.
  *
  * @param file the name of the configuration file, without its directory
- * @param unpublishedServices the services that match a publish rule but cannot be published, each
- *     as {@code name: reason}
- * @param awaitsServiceList whether published services may be missing, because no agent has listed
- *     the services since a rule was added or the process started
+ * @param unpublishedServices the services that match a publish rule but cannot be published, each as {@code name:
+ *     reason}
+ * @param awaitsServiceList whether published services may be missing, because no agent has listed the services since a
+ *     rule was added or the process started
  */
 public record ControllerConfig(
         String file,
@@ -60,26 +59,14 @@ public record ControllerConfig(
 
     public ControllerConfig withAwaitsServiceList(boolean awaits) {
         return new ControllerConfig(
-                file,
-                agents,
-                dataDir,
-                listen,
-                haproxy,
-                frontends,
-                publish,
-                services,
-                unpublishedServices,
-                awaits);
+                file, agents, dataDir, listen, haproxy, frontends, publish, services, unpublishedServices, awaits);
     }
 
-    /**
-     * Returns the keys whose values differ in {@code other} and require a restart to take effect.
-     */
+    /** Returns the keys whose values differ in {@code other} and require a restart to take effect. */
     public List<String> changedStartupKeys(ControllerConfig other) {
         Map<String, @Nullable Object> otherSettings = other.startupSettings();
         return startupSettings().entrySet().stream()
-                .filter(entry ->
-                        !Objects.equals(entry.getValue(), otherSettings.get(entry.getKey())))
+                .filter(entry -> !Objects.equals(entry.getValue(), otherSettings.get(entry.getKey())))
                 .map(Map.Entry::getKey)
                 .toList();
     }
@@ -98,18 +85,14 @@ public record ControllerConfig(
         return settings;
     }
 
-    /**
-     * Returns a copy in which the settings that can change only with a restart are taken from
-     * {@code startup}.
-     */
+    /** Returns a copy in which the settings that can change only with a restart are taken from {@code startup}. */
     public ControllerConfig withStartupSettingsOf(ControllerConfig startup) {
         return new ControllerConfig(
                 file,
                 agents,
                 startup.dataDir,
                 startup.listen,
-                new HaproxyConfig(
-                        startup.haproxy.installation(), haproxy.generated(), haproxy.statsPage()),
+                new HaproxyConfig(startup.haproxy.installation(), haproxy.generated(), haproxy.statsPage()),
                 frontends,
                 publish,
                 services,
@@ -129,10 +112,9 @@ public record ControllerConfig(
             @Nullable String token,
             @JsonProperty("wait") Duration waitTime) {
         public Agents {
-            addresses =
-                    addresses.stream()
-                            .map(agent -> URI.create(agent.toString().replaceFirst("/$", "")))
-                            .toList();
+            addresses = addresses.stream()
+                    .map(agent -> URI.create(agent.toString().replaceFirst("/$", "")))
+                    .toList();
         }
 
         public ClientTls clientTls() {
@@ -156,10 +138,7 @@ public record ControllerConfig(
                     verify.equals("required"),
                     name,
                     new ClientTls.Options(
-                            "agents_tls.ca",
-                            "agents_tls.certificate",
-                            "agents_tls.key",
-                            "agents_tls.name"));
+                            "agents_tls.ca", "agents_tls.certificate", "agents_tls.key", "agents_tls.name"));
         }
     }
 
@@ -202,21 +181,19 @@ public record ControllerConfig(
             List<String> frontend) {}
 
     /**
-     * A rule that sends requests from a shared frontend to a service. A request must match one of
-     * the hosts and one of the path prefixes.
+     * A rule that sends requests from a shared frontend to a service. A request must match one of the hosts and one of
+     * the path prefixes.
      */
     public record Route(String frontend, List<String> hosts, List<String> paths) {
         /**
-         * Returns the keys for HAProxy's map file, one for each combination of host and path. Keys
-         * end in a slash, so that a prefix matches only whole path segments.
+         * Returns the keys for HAProxy's map file, one for each combination of host and path. Keys end in a slash, so
+         * that a prefix matches only whole path segments.
          */
         public List<String> keys() {
             List<String> keys = new ArrayList<>();
             for (String host : hosts) {
-                paths.forEach(path ->
-                        keys.add(
-                                host.toLowerCase(Locale.ROOT)
-                                        + (path.endsWith("/") ? path : path + "/")));
+                paths.forEach(
+                        path -> keys.add(host.toLowerCase(Locale.ROOT) + (path.endsWith("/") ? path : path + "/")));
             }
             return keys;
         }
@@ -224,11 +201,17 @@ public record ControllerConfig(
 
     /** The TLS settings for connections from clients. */
     public record BindTls(
-            Path certificate, @Nullable Path clientCa, @Nullable String alpn, String options) {}
+            Path certificate,
+            @Nullable Path clientCa,
+            @Nullable String alpn,
+            String options) {}
 
     /** The TLS settings for connections to service instances. */
     public record ServerTls(
-            String verify, String ca, @Nullable String name, @Nullable Path certificate) {}
+            String verify,
+            String ca,
+            @Nullable String name,
+            @Nullable Path certificate) {}
 
     /**
      * The settings of one service and its HAProxy backend.
@@ -273,8 +256,7 @@ public record ControllerConfig(
         /** Returns the service's own listening addresses, and each route key with its frontend. */
         public List<String> entryPoints() {
             List<String> all = new ArrayList<>(listener.bind());
-            routes.forEach(
-                    route -> route.keys().forEach(each -> all.add(route.frontend() + " " + each)));
+            routes.forEach(route -> route.keys().forEach(each -> all.add(route.frontend() + " " + each)));
             return all;
         }
     }
@@ -297,17 +279,14 @@ public record ControllerConfig(
 
     /** The rules that derive a server's address and port from a registration. */
     public record Addressing(
-            @Nullable Integer port,
-            @Nullable String portFromMeta,
-            boolean hostnames,
-            Duration resolveInterval) {}
+            @Nullable Integer port, @Nullable String portFromMeta, boolean hostnames, Duration resolveInterval) {}
 
     /**
      * The periods for which instances stay in use after they are no longer selected.
      *
      * @param onEmpty how long the last known instances are kept when no instance is healthy
-     * @param dropsCritical whether {@code onEmpty} excludes the instances that have failed a check
-     *     while the backup is healthy
+     * @param dropsCritical whether {@code onEmpty} excludes the instances that have failed a check while the backup is
+     *     healthy
      */
     public record Retention(Duration onEmpty, boolean dropsCritical, Duration drain) {}
 
@@ -326,11 +305,11 @@ public record ControllerConfig(
     /**
      * The destination of the traffic while a service has no usable instance.
      *
-     * @param standby the key of the backup service, or null if there is none. If {@code backup}
-     *     names a datacenter, this is the key of the service that {@link ConfigReader} generates
-     *     for that datacenter.
+     * @param standby the key of the backup service, or null if there is none. If {@code backup} names a datacenter,
+     *     this is the key of the service that {@link ConfigReader} generates for that datacenter.
      */
-    public record Failover(@Nullable String backup, @Nullable String standby) {}
+    public record Failover(
+            @Nullable String backup, @Nullable String standby) {}
 
     /**
      * The frontend that is dedicated to a service. It exists only if {@code bind} is not empty.
@@ -353,19 +332,15 @@ public record ControllerConfig(
             @JsonProperty("server_options") String options) {}
 
     /**
-     * One entry of a service's {@code split}. An instance matches the subset if it has all of the
-     * given tags, service metadata and node metadata.
+     * One entry of a service's {@code split}. An instance matches the subset if it has all of the given tags, service
+     * metadata and node metadata.
      *
      * @param percent the percentage of the service's traffic that the subset receives
      */
-    public record Subset(
-            int percent,
-            List<String> tags,
-            Map<String, String> meta,
-            Map<String, String> nodeMeta) {
+    public record Subset(int percent, List<String> tags, Map<String, String> meta, Map<String, String> nodeMeta) {
         /**
-         * Returns the tags, service metadata and node metadata as a canonical string. The string
-         * does not depend on the order in which they were configured.
+         * Returns the tags, service metadata and node metadata as a canonical string. The string does not depend on the
+         * order in which they were configured.
          */
         public String selectors() {
             return "" + new TreeSet<>(tags) + new TreeMap<>(meta) + new TreeMap<>(nodeMeta);
@@ -396,14 +371,16 @@ public record ControllerConfig(
 
     /** The health check settings of a service. */
     public record CheckConfig(
-            CheckType type, @JsonUnwrapped HttpCheck http, @JsonUnwrapped CheckTiming timing) {}
+            CheckType type,
+            @JsonUnwrapped HttpCheck http,
+            @JsonUnwrapped CheckTiming timing) {}
 
-    public record HttpCheck(String method, String path, @Nullable String host, String expect) {}
+    public record HttpCheck(
+            String method, String path, @Nullable String host, String expect) {}
 
     /**
-     * The intervals of a check and the thresholds that change a server's state. For a null
-     * component, {@code CheckPolicy} chooses a value based on the HAProxy directives that apply to
-     * the backend.
+     * The intervals of a check and the thresholds that change a server's state. For a null component,
+     * {@code CheckPolicy} chooses a value based on the HAProxy directives that apply to the backend.
      */
     public record CheckTiming(
             @Nullable Duration interval,

@@ -10,17 +10,16 @@ import registry.api.AnyDatacenter;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 
 /**
- * Reports settings that are valid on their own but have no effect in combination with others. This
- * class examines the file as written, so a default value is never reported.
+ * Reports settings that are valid on their own but have no effect in combination with others. This class examines the
+ * file as written, so a default value is never reported.
  */
 final class IneffectiveSettings {
     /** The values that {@code single_writer} sets. A file may repeat them but not change them. */
-    static final Map<String, String> IMPLIED_BY_SINGLE_WRITER =
-            Map.of(
-                    "on_empty", "drop",
-                    "drain", "0s",
-                    "weights", "equal",
-                    "health", "warning");
+    static final Map<String, String> IMPLIED_BY_SINGLE_WRITER = Map.of(
+            "on_empty", "drop",
+            "drain", "0s",
+            "weights", "equal",
+            "health", "warning");
 
     private static final String[] HTTP_CHECK_KEYS = {"path", "method", "host", "expect"};
 
@@ -29,14 +28,14 @@ final class IneffectiveSettings {
     private final ControllerConfig config;
 
     /**
-     * A map from each service key in the template to the name of the directive that uses the key,
-     * either {@code backend} or {@code servers}.
+     * A map from each service key in the template to the name of the directive that uses the key, either
+     * {@code backend} or {@code servers}.
      */
     private final Map<String, String> serviceDirectives;
 
     /**
-     * The text of each {@code backend} and {@code listen} section in the template, by section name.
-     * Each value starts with the text of the inherited {@code defaults} section.
+     * The text of each {@code backend} and {@code listen} section in the template, by section name. Each value starts
+     * with the text of the inherited {@code defaults} section.
      */
     private final Map<String, String> templateSections;
 
@@ -55,24 +54,22 @@ final class IneffectiveSettings {
         }
 
         /**
-         * Returns the value of a key that accepts either a string or a list of strings. The items
-         * of a list are joined with newlines.
+         * Returns the value of a key that accepts either a string or a list of strings. The items of a list are joined
+         * with newlines.
          */
         String lines(String key) {
             JsonNode value = values.path(key);
             return String.join(
                     "\n",
-                    value.isArray()
-                            ? value.valueStream().map(JsonNode::asText).toList()
-                            : List.of(value.asText()));
+                    value.isArray() ? value.valueStream().map(JsonNode::asText).toList() : List.of(value.asText()));
         }
     }
 
     /**
      * Creates a checker that reports errors to {@code document}.
      *
-     * @param original the configuration as the user wrote it, before defaults were filled in. It
-     *     must already have passed schema validation.
+     * @param original the configuration as the user wrote it, before defaults were filled in. It must already have
+     *     passed schema validation.
      */
     IneffectiveSettings(ConfigDocument document, JsonNode original, ControllerConfig config) {
         this.document = document;
@@ -80,8 +77,7 @@ final class IneffectiveSettings {
         this.config = config;
         ConfigTemplate template = config.haproxy().generated().template();
         this.serviceDirectives = template == null ? Map.of() : template.serviceDirectives();
-        this.templateSections =
-                template == null ? Map.of() : ConfigTemplate.settings(template.text());
+        this.templateSections = template == null ? Map.of() : ConfigTemplate.settings(template.text());
     }
 
     void report() {
@@ -92,17 +88,12 @@ final class IneffectiveSettings {
         checkVerification(root.child("agents_tls"));
         checkHaproxy(root.child("haproxy"));
         Section frontends = root.child("frontends");
-        frontends
-                .values()
-                .fieldNames()
-                .forEachRemaining(key -> checkFrontend(frontends.child(key)));
+        frontends.values().fieldNames().forEachRemaining(key -> checkFrontend(frontends.child(key)));
         Section services = root.child("services");
-        services.values()
-                .fieldNames()
-                .forEachRemaining(key -> {
-                    checkBind(services.child(key));
-                    checkBackend(services.child(key), key);
-                });
+        services.values().fieldNames().forEachRemaining(key -> {
+            checkBind(services.child(key));
+            checkBackend(services.child(key), key);
+        });
         JsonNode rules = root.values().path("publish");
         for (int i = 0; i < rules.size(); i++) {
             checkBackend(new Section("publish[" + i + "]", rules.get(i)), null);
@@ -120,10 +111,7 @@ final class IneffectiveSettings {
             }
         }
         if (hasLine(String.join("\n", global), "maxconn")) {
-            reject(
-                    section,
-                    "the global section already contains a maxconn directive",
-                    "max_connections");
+            reject(section, "the global section already contains a maxconn directive", "max_connections");
         }
     }
 
@@ -143,10 +131,7 @@ final class IneffectiveSettings {
                     "default",
                     "frontend");
         } else if (hasLine(frontend.lines("frontend"), "default_backend")) {
-            reject(
-                    frontend,
-                    "the \"frontend\" setting already contains a default_backend directive",
-                    "default");
+            reject(frontend, "the \"frontend\" setting already contains a default_backend directive", "default");
         }
     }
 
@@ -162,8 +147,8 @@ final class IneffectiveSettings {
     }
 
     /**
-     * Reports the backend settings of a service or a publish rule that have no effect or that
-     * conflict with {@code single_writer}.
+     * Reports the backend settings of a service or a publish rule that have no effect or that conflict with
+     * {@code single_writer}.
      *
      * @param key the key of the service, or null for a {@code publish} rule
      */
@@ -174,17 +159,9 @@ final class IneffectiveSettings {
             checkTemplateSection(service, BackendSection.of(lines));
         } else {
             String balance = "balance " + service.values().path("balance").asText("roundrobin");
-            lines =
-                    String.join(
-                            "\n",
-                            root.child("haproxy").lines("defaults"),
-                            balance,
-                            service.lines("backend"));
+            lines = String.join("\n", root.child("haproxy").lines("defaults"), balance, service.lines("backend"));
             if (hasLine(service.lines("backend"), "balance")) {
-                reject(
-                        service,
-                        "the \"backend\" setting already contains a balance directive",
-                        "balance");
+                reject(service, "the \"backend\" setting already contains a balance directive", "balance");
             }
         }
         checkInstances(service);
@@ -197,9 +174,8 @@ final class IneffectiveSettings {
     }
 
     private void checkTemplateSection(Section service, BackendSection section) {
-        String reason =
-                "the template defines this backend; put the equivalent HAProxy directives in the "
-                        + "template section that contains @servers";
+        String reason = "the template defines this backend; put the equivalent HAProxy directives in the "
+                + "template section that contains @servers";
         reject(service, reason, "balance", "backend");
         section.last("mode")
                 .filter(line -> !line.equals("mode " + service.text("mode")))
@@ -217,10 +193,7 @@ final class IneffectiveSettings {
             reject(service, "\"port\" overrides the port of all instances", "port_from_meta");
         }
         if (!service.values().path("hostnames").asBoolean()) {
-            reject(
-                    service,
-                    "host names are not resolved unless \"hostnames\" is true",
-                    "resolve_interval");
+            reject(service, "host names are not resolved unless \"hostnames\" is true", "resolve_interval");
         }
     }
 
@@ -233,21 +206,15 @@ final class IneffectiveSettings {
                     "split",
                     "weights");
         }
-        String balance =
-                section.last("balance")
-                        .orElse("balance roundrobin")
-                        .replaceFirst("balance ([\\w-]+).*", "$1");
-        boolean keepsPercentages =
-                switch (balance) {
-                    case "roundrobin", "random" -> true;
-                    case "leastconn", "first", "static-rr" -> false;
-                    default ->
-                            section.last("hash-type").orElse("").startsWith("hash-type consistent");
-                };
+        String balance = section.last("balance").orElse("balance roundrobin").replaceFirst("balance ([\\w-]+).*", "$1");
+        boolean keepsPercentages = switch (balance) {
+            case "roundrobin", "random" -> true;
+            case "leastconn", "first", "static-rr" -> false;
+            default -> section.last("hash-type").orElse("").startsWith("hash-type consistent");
+        };
         if (!keepsPercentages) {
-            String reason =
-                    "\"balance %s\" does not honor the split percentages; use roundrobin, "
-                            + "random, or a hash with \"hash-type consistent\"";
+            String reason = "\"balance %s\" does not honor the split percentages; use roundrobin, "
+                    + "random, or a hash with \"hash-type consistent\"";
             reject(service, reason.formatted(balance), "split");
         }
     }
@@ -258,14 +225,7 @@ final class IneffectiveSettings {
             reject(check, "the check type is " + type, HTTP_CHECK_KEYS);
         }
         if (type.equals("none")) {
-            reject(
-                    check,
-                    "the check type is none",
-                    "interval",
-                    "fast_interval",
-                    "timeout",
-                    "fall",
-                    "rise");
+            reject(check, "the check type is none", "interval", "fast_interval", "timeout", "fall", "rise");
         }
     }
 
@@ -276,12 +236,7 @@ final class IneffectiveSettings {
     }
 
     private void checkSingleWriter(Section service) {
-        reject(
-                service,
-                "single_writer sends all traffic to one instance",
-                "balance",
-                "split",
-                "backup");
+        reject(service, "single_writer sends all traffic to one instance", "balance", "split", "backup");
         IMPLIED_BY_SINGLE_WRITER.forEach((key, value) -> {
             if (!service.text(key).equals(value)) {
                 reject(service, "single_writer implies \"" + key + ": " + value + "\"", key);
@@ -294,9 +249,7 @@ final class IneffectiveSettings {
         }
     }
 
-    /**
-     * Records a "has no effect" error for each of the given keys that is present in the section.
-     */
+    /** Records a "has no effect" error for each of the given keys that is present in the section. */
     private void reject(Section section, String reason, String... keys) {
         for (String key : keys) {
             if (section.has(key)) {
@@ -306,6 +259,8 @@ final class IneffectiveSettings {
     }
 
     private static boolean hasLine(String lines, String firstWord) {
-        return Pattern.compile("(?m)^\\s*" + firstWord + "(\\s|$)").matcher(lines).find();
+        return Pattern.compile("(?m)^\\s*" + firstWord + "(\\s|$)")
+                .matcher(lines)
+                .find();
     }
 }

@@ -1,17 +1,14 @@
 package registry.haproxy.config;
 
-/**
- * Escapes and truncates untrusted text so that it is safe to include in log messages and terminal
- * output.
- */
+/** Escapes and truncates untrusted text so that it is safe to include in log messages and terminal output. */
 public final class LogSanitizer {
     private static final int MAX_LENGTH = 80;
 
     private LogSanitizer() {}
 
     /**
-     * Returns the text truncated to 80 characters, with backslashes and everything other than
-     * printable ASCII written as Java escapes. Truncated text is followed by its original length.
+     * Returns the text truncated to 80 characters, with backslashes and everything other than printable ASCII written
+     * as Java escapes. Truncated text is followed by its original length.
      */
     public static String of(String text) {
         return of(text, MAX_LENGTH);

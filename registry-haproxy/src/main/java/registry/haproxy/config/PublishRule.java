@@ -14,21 +14,19 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 /**
  * A rule that creates a backend and a route for every service that has a tag.
  *
- * @param name the unique prefix of the rule's backends, such as {@code
- *     web:public:NAME.example.org}. It contains exactly two colons, so the names of two rules'
- *     backends cannot collide.
+ * @param name the unique prefix of the rule's backends, such as {@code web:public:NAME.example.org}. It contains
+ *     exactly two colons, so the names of two rules' backends cannot collide.
  * @param host the host name, in which {@code {name}} stands for the name of the service
  * @param path the path prefix, with the same placeholder
  * @param settings the keys that the rule shares with an entry in {@code services}
  */
-public record PublishRule(
-        String name, String tag, String frontend, String host, String path, ObjectNode settings) {
+public record PublishRule(String name, String tag, String frontend, String host, String path, ObjectNode settings) {
     static final String PLACEHOLDER = "{name}";
 
     /**
-     * Returns the name of a rule. It depends only on the frontend, tag and route, which no other
-     * rule shares, so an edit of the file cannot give a running backend to another rule. A hash is
-     * appended if the readable form is ambiguous.
+     * Returns the name of a rule. It depends only on the frontend, tag and route, which no other rule shares, so an
+     * edit of the file cannot give a running backend to another rule. A hash is appended if the readable form is
+     * ambiguous.
      */
     static String nameOf(JsonNode rule) {
         String tag = rule.get("tag").textValue();
@@ -65,19 +63,18 @@ public record PublishRule(
     }
 
     /**
-     * Returns the entry that the rule generates for a service, followed by the entry for its backup
-     * datacenter, if any. Their keys contain a colon, so they cannot collide with configured keys.
+     * Returns the entry that the rule generates for a service, followed by the entry for its backup datacenter, if any.
+     * Their keys contain a colon, so they cannot collide with configured keys.
      *
-     * @param keys the keys of the configured services. Any other {@code backup} value is treated as
-     *     the name of a datacenter.
+     * @param keys the keys of the configured services. Any other {@code backup} value is treated as the name of a
+     *     datacenter.
      */
     public List<ServiceConfig> services(String service, Set<String> keys) {
         Route route = route(service);
         String routeHost = route.hosts().getFirst();
         ObjectNode entry = settings.deepCopy().put("key", backend(service)).put("service", service);
         entry.set("route", ConfigReader.MAPPER.valueToTree(route));
-        entry.withObject("/check")
-                .putIfAbsent("host", TextNode.valueOf(routeHost.equals("*") ? service : routeHost));
+        entry.withObject("/check").putIfAbsent("host", TextNode.valueOf(routeHost.equals("*") ? service : routeHost));
         JsonNode tags = settings.path("tags");
         entry.putArray("tags")
                 .add(tag)

@@ -19,8 +19,7 @@ public final class StoredJson {
         try {
             return Files.exists(file) ? ConfigReader.MAPPER.readValue(file.toFile(), type) : null;
         } catch (IOException e) {
-            log.warn(
-                    "ignoring unreadable file: path={} error=\"{}\"", file, DurableFiles.reason(e));
+            log.warn("ignoring unreadable file: path={} error=\"{}\"", file, DurableFiles.reason(e));
             return null;
         }
     }

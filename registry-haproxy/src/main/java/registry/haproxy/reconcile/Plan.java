@@ -47,17 +47,8 @@ public record Plan(
         @Nullable String reloadReason,
         List<String> problems) {
     /** Returns the plan that a controller would make if it started now. */
-    public static Plan dryRun(
-            ControllerConfig config, DesiredState desired, @Nullable Worker worker) {
-        var seen =
-                new Observation(
-                        worker,
-                        null,
-                        false,
-                        false,
-                        null,
-                        new ConfigWriter.Written(0, null, null),
-                        null);
+    public static Plan dryRun(ControllerConfig config, DesiredState desired, @Nullable Worker worker) {
+        var seen = new Observation(worker, null, false, false, null, new ConfigWriter.Written(0, null, null), null);
         var state = new ReloadState(config.haproxy().installation().config(), null, 0);
         return new Planner(new ConfigRenderer(config), seen, state, new SlotHistory())
                 .plan(desired.views(config.services()), true, 0);
@@ -66,9 +57,7 @@ public record Plan(
     /** Returns the result of HAProxy's own check for each endpoint. */
     static Function<Endpoint, Health> health(List<Slot> slots) {
         Map<Endpoint, Health> health = new HashMap<>();
-        slots.stream()
-                .filter(Slot::isInService)
-                .forEach(slot -> health.put(slot.endpoint(), slot.health()));
+        slots.stream().filter(Slot::isInService).forEach(slot -> health.put(slot.endpoint(), slot.health()));
         return endpoint -> health.getOrDefault(endpoint, Health.ABSENT);
     }
 
@@ -89,9 +78,9 @@ public record Plan(
     }
 
     /**
-     * Returns the changes that mark a server as down if it failed its health check in the previous
-     * worker but is up in the new one. The workers disagree if the check fails while HAProxy is
-     * already loading the new configuration, because the state file does not contain that failure.
+     * Returns the changes that mark a server as down if it failed its health check in the previous worker but is up in
+     * the new one. The workers disagree if the check fails while HAProxy is already loading the new configuration,
+     * because the state file does not contain that failure.
      */
     private List<SlotChange> missedFailures(Worker worker) {
         List<SlotChange> changes = new ArrayList<>();
@@ -100,15 +89,13 @@ public record Plan(
         if (previous == null || previous.pid() == worker.pid() || running == null) {
             return changes;
         }
-        running.backends()
-                .forEach((key, backend) -> {
-                    Function<Endpoint, Health> before = health(previous.slots(key));
-                    worker.slots(key).stream()
-                            .filter(slot -> backend.service().check().type() != CheckType.NONE)
-                            .filter(slot ->
-                                    slot.isUp() && before.apply(slot.endpoint()) == Health.FAILED)
-                            .forEach(slot -> changes.add(SlotChange.markDown(key, slot)));
-                });
+        running.backends().forEach((key, backend) -> {
+            Function<Endpoint, Health> before = health(previous.slots(key));
+            worker.slots(key).stream()
+                    .filter(slot -> backend.service().check().type() != CheckType.NONE)
+                    .filter(slot -> slot.isUp() && before.apply(slot.endpoint()) == Health.FAILED)
+                    .forEach(slot -> changes.add(SlotChange.markDown(key, slot)));
+        });
         return changes;
     }
 
@@ -118,19 +105,18 @@ public record Plan(
     }
 
     /**
-     * Returns the handovers that no reload can undo, because {@code haproxy.cfg} no longer lists
-     * the old writer. A file that cannot be written does not count, because a full disk must not
-     * leave the service without a writer.
+     * Returns the handovers that no reload can undo, because {@code haproxy.cfg} no longer lists the old writer. A file
+     * that cannot be written does not count, because a full disk must not leave the service without a writer.
      */
     List<SlotPlan> safeHandovers() {
         ConfigWriter.Written written = seen.written();
         SlotLayout listed = written.layout();
-        Predicate<SlotPlan> isSafe =
-                plan ->
-                        written.failure() != null
-                                || reload.onDisk() == null
-                                || (listed != null && listed.of(plan.service().key()).isEmpty());
-        return reload.isLoading() ? List.of() : handovers().stream().filter(isSafe).toList();
+        Predicate<SlotPlan> isSafe = plan -> written.failure() != null
+                || reload.onDisk() == null
+                || (listed != null && listed.of(plan.service().key()).isEmpty());
+        return reload.isLoading()
+                ? List.of()
+                : handovers().stream().filter(isSafe).toList();
     }
 
     /** Returns the contents of the files, or null if they must stay as they are. */
@@ -155,33 +141,28 @@ public record Plan(
     /** Returns the last known servers by backend. A renamed service keeps its check results. */
     private Map<String, List<Slot>> checkStates(Structure onDisk) {
         Worker worker = seen.lastKnown();
-        Map<String, List<Slot>> states =
-                new HashMap<>(worker == null ? Map.of() : worker.allServers());
+        Map<String, List<Slot>> states = new HashMap<>(worker == null ? Map.of() : worker.allServers());
         // A reload must not undo an admission, so these servers count as new.
         for (SlotPlan plan : slotPlans) {
             if (!plan.admitted().isEmpty()) {
                 states.computeIfPresent(
                         plan.service().key(),
-                        (_, slots) ->
-                                slots.stream()
-                                        .filter(slot -> !plan.admitted().contains(slot))
-                                        .toList());
+                        (_, slots) -> slots.stream()
+                                .filter(slot -> !plan.admitted().contains(slot))
+                                .toList());
             }
         }
         Structure running = reload.running();
         if (worker != null && running != null && running.version() != onDisk.version()) {
-            running.backends()
-                    .forEach((oldKey, old) -> {
-                        if (!onDisk.backends().containsKey(oldKey)) {
-                            onDisk.backends().values().stream()
-                                    .map(Backend::service)
-                                    .filter(service ->
-                                            service.service().equals(old.service().service()))
-                                    .forEach(service ->
-                                            states.putIfAbsent(
-                                                    service.key(), worker.slots(oldKey)));
-                        }
-                    });
+            running.backends().forEach((oldKey, old) -> {
+                if (!onDisk.backends().containsKey(oldKey)) {
+                    onDisk.backends().values().stream()
+                            .map(Backend::service)
+                            .filter(service ->
+                                    service.service().equals(old.service().service()))
+                            .forEach(service -> states.putIfAbsent(service.key(), worker.slots(oldKey)));
+                }
+            });
         }
         return states;
     }
@@ -191,15 +172,10 @@ public record Plan(
         Worker worker = seen.worker();
         return worker != null
                 && slotPlans.stream()
-                        .anyMatch(plan ->
-                                worker.slots(plan.service().key()).stream()
-                                        .filter(slot ->
-                                                slot.isUp()
-                                                        && slot.weight() == 0
-                                                        && !slot.hasAgent())
-                                        .map(slot -> plan.placed().get(slot.id()))
-                                        .anyMatch(instance ->
-                                                instance != null && instance.takesRequests()));
+                        .anyMatch(plan -> worker.slots(plan.service().key()).stream()
+                                .filter(slot -> slot.isUp() && slot.weight() == 0 && !slot.hasAgent())
+                                .map(slot -> plan.placed().get(slot.id()))
+                                .anyMatch(instance -> instance != null && instance.takesRequests()));
     }
 
     public boolean needsReload() {

@@ -30,21 +30,19 @@ import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.Worker;
 
 /**
- * The computation of one {@link Plan}. It performs no I/O and reads no clock. An instance of this
- * class is used once.
+ * The computation of one {@link Plan}. It performs no I/O and reads no clock. An instance of this class is used once.
  *
  * <ol>
  *   <li>For each backend, plan the changes to its servers, which HAProxy applies without a reload.
  *   <li>For each configured service, count the slots that its backend needs.
  *   <li>Render the wanted {@link Structure} from the configuration and these counts.
- *   <li>Unless a missing response postpones the reload, pass that structure to {@link ReloadState},
- *       which reloads HAProxy if it runs a different one.
+ *   <li>Unless a missing response postpones the reload, pass that structure to {@link ReloadState}, which reloads
+ *       HAProxy if it runs a different one.
  * </ol>
  *
- * <p>A new structure becomes the {@linkplain ReloadState#target target}, is then put {@linkplain
- * ReloadState#onDisk on disk}, and is finally {@linkplain ReloadState#running running}. Between
- * reloads, the three are equal. A change in the catalog needs a reload only if a backend runs out
- * of slots.
+ * <p>A new structure becomes the {@linkplain ReloadState#target target}, is then put {@linkplain ReloadState#onDisk on
+ * disk}, and is finally {@linkplain ReloadState#running running}. Between reloads, the three are equal. A change in the
+ * catalog needs a reload only if a backend runs out of slots.
  */
 final class Planner {
     /** The instances to list in the file: those that have a slot, by number, and the others. */
@@ -56,8 +54,8 @@ final class Planner {
     private final SlotHistory history;
 
     /**
-     * The structure of the last known worker, or null if either is unknown. It is the running
-     * structure, except in the pass that first sees the worker of a reload.
+     * The structure of the last known worker, or null if either is unknown. It is the running structure, except in the
+     * pass that first sees the worker of a reload.
      */
     private final @Nullable Structure loaded;
 
@@ -98,10 +96,9 @@ final class Planner {
     /**
      * Computes the plan.
      *
-     * @param desired the configured services, the removed ones that HAProxy still has, and the
-     *     {@link HeldSelectors}
-     * @param hasWaited whether the wait for the registry's first responses has timed out. Until
-     *     then, an unknown service postpones a reload, because its instances determine its slots.
+     * @param desired the configured services, the removed ones that HAProxy still has, and the {@link HeldSelectors}
+     * @param hasWaited whether the wait for the registry's first responses has timed out. Until then, an unknown
+     *     service postpones a reload, because its instances determine its slots.
      */
     Plan plan(List<View> desired, boolean hasWaited, long now) {
         Set<String> configured = new HashSet<>();
@@ -146,21 +143,18 @@ final class Planner {
         Backend planned = backend(state.target(), view);
         int plannedSlots = planned == null ? 0 : planned.slots();
         int instances = view.instances().size();
-        slotCounts.put(
-                key, SlotLayout.count(service, instances, plannedSlots, slots, full.contains(key)));
+        slotCounts.put(key, SlotLayout.count(service, instances, plannedSlots, slots, full.contains(key)));
     }
 
     /**
-     * Plans the servers of a backend, both in HAProxy and in the file. Returns the instances that
-     * the backend should have, with their weights.
+     * Plans the servers of a backend, both in HAProxy and in the file. Returns the instances that the backend should
+     * have, with their weights.
      */
     private List<DesiredServer> planServers(View view, @Nullable Backend backend) {
         ServiceConfig service = view.service();
         String key = service.key();
         List<Slot> slots = slots(key);
-        var weights =
-                ServerWeights.assign(
-                        view.instances(), service.balancing().split(), Plan.health(slots));
+        var weights = ServerWeights.assign(view.instances(), service.balancing().split(), Plan.health(slots));
         Worker worker = seen.lastKnown();
         if (!view.isKnown()) {
             list(key, inService(slots), List.of());
@@ -177,35 +171,28 @@ final class Planner {
         return weights.served();
     }
 
-    private SlotPlan planSlots(
-            View view, Backend backend, Worker worker, List<DesiredServer> instances) {
+    private SlotPlan planSlots(View view, Backend backend, Worker worker, List<DesiredServer> instances) {
         List<Slot> slots = worker.slots(view.service().key());
         Predicate<Slot> isConnected = worker.connected()::contains;
-        List<Slot> usable =
-                backend.reusesSlots()
-                        ? slots
-                        : SlotPlan.withoutRetired(slots, instances, isConnected);
+        List<Slot> usable = backend.reusesSlots() ? slots : SlotPlan.withoutRetired(slots, instances, isConnected);
         Admission admission = backend.check().admission();
         var pool = new SlotPlan.Pool(usable, isConnected, history, maxKept(backend, slots.size()));
         return SlotPlan.of(view.service(), admission, instances, view.expired(), pool);
     }
 
     /**
-     * Returns {@link SlotPlan.Pool#maxKept}. Half of the slots are released, because reusing one is
-     * faster than a reload, and the only way forward if reloads fail.
+     * Returns {@link SlotPlan.Pool#maxKept}. Half of the slots are released, because reusing one is faster than a
+     * reload, and the only way forward if reloads fail.
      */
     private int maxKept(Backend backend, int slots) {
-        boolean canReload =
-                state.isLoading() || (seen.processes() != null && state.rejection() == null);
+        boolean canReload = state.isLoading() || (seen.processes() != null && state.rejection() == null);
         return backend.reusesSlots() ? Math.max(canReload ? 1 : 0, slots / 2) : slots;
     }
 
-    private SlotPlan planReserve(
-            ServiceConfig service, Backend backend, Worker worker, List<DesiredServer> withheld) {
-        List<Slot> reserve =
-                worker.allServers().getOrDefault(service.key(), List.of()).stream()
-                        .filter(Slot::isReserve)
-                        .toList();
+    private SlotPlan planReserve(ServiceConfig service, Backend backend, Worker worker, List<DesiredServer> withheld) {
+        List<Slot> reserve = worker.allServers().getOrDefault(service.key(), List.of()).stream()
+                .filter(Slot::isReserve)
+                .toList();
         List<DesiredServer> standIn = withheld.stream().limit(1).toList();
         Admission admission = backend.check().admission();
         Admission checked = admission == Admission.IMMEDIATE ? admission : Admission.AFTER_CHECK;
@@ -214,14 +201,13 @@ final class Planner {
     }
 
     /**
-     * Lists the servers of a plan in the file. A new writer is left out. Otherwise, a reload could
-     * put it into service before {@link WriterHandover} has closed the connections to the old one.
+     * Lists the servers of a plan in the file. A new writer is left out. Otherwise, a reload could put it into service
+     * before {@link WriterHandover} has closed the connections to the old one.
      */
     private void listServers(SlotPlan plan) {
-        boolean hasNewWriter =
-                WriterHandover.isPending(plan)
-                        || (plan.service().balancing().singleWriter()
-                                && !plan.unplaced().isEmpty());
+        boolean hasNewWriter = WriterHandover.isPending(plan)
+                || (plan.service().balancing().singleWriter()
+                        && !plan.unplaced().isEmpty());
         if (hasNewWriter && seen.worker() != null) {
             list(plan.service().key(), Map.of(), List.of());
         } else {
@@ -239,15 +225,13 @@ final class Planner {
         listings.forEach((key, listing) -> {
             Map<Integer, DesiredServer> servers = new TreeMap<>(listing.placed());
             Backend backend = onDisk == null ? null : onDisk.backends().get(key);
-            int slots =
-                    Math.max(
-                            backend == null ? 0 : backend.slots(),
-                            servers.size() + listing.unplaced().size());
-            List<Integer> vacant =
-                    IntStream.rangeClosed(1, slots)
-                            .boxed()
-                            .filter(number -> !servers.containsKey(number))
-                            .toList();
+            int slots = Math.max(
+                    backend == null ? 0 : backend.slots(),
+                    servers.size() + listing.unplaced().size());
+            List<Integer> vacant = IntStream.rangeClosed(1, slots)
+                    .boxed()
+                    .filter(number -> !servers.containsKey(number))
+                    .toList();
             servers.putAll(history.assign(key, listing.unplaced(), vacant));
             backends.put(key, servers);
         });
@@ -260,18 +244,17 @@ final class Planner {
             return;
         }
         String key = plan.service().key();
-        long needed = slots.stream().filter(Slot::isInService).count() + plan.unplaced().size();
+        long needed = slots.stream().filter(Slot::isInService).count()
+                + plan.unplaced().size();
         if (!backend.reusesSlots() && needed <= slots.size()) {
-            reloadReason =
-                    key
-                            + ": no unused server slots remain; with \"http-reuse never\", "
-                            + "HAProxy older than 3.2 must reload to reassign a slot";
+            reloadReason = key
+                    + ": no unused server slots remain; with \"http-reuse never\", "
+                    + "HAProxy older than 3.2 must reload to reassign a slot";
             return;
         }
         if (slots.size() >= Structure.MAX_SLOTS) {
-            problems.add(
-                    "%s: no free server slots for %d instances; a backend can have at most %d slots"
-                            .formatted(key, plan.unplaced().size(), Structure.MAX_SLOTS));
+            problems.add("%s: no free server slots for %d instances; a backend can have at most %d slots"
+                    .formatted(key, plan.unplaced().size(), Structure.MAX_SLOTS));
         }
         full.add(key);
     }
@@ -286,8 +269,7 @@ final class Planner {
             isReloadPostponed = true;
         } else if ((seen.isTakeover() && !isBackupDatacenter(view)) || takesOverRequests(view)) {
             postponeReload(
-                    view.service().key()
-                            + ": the reload is postponed until the query for this backend succeeds");
+                    view.service().key() + ": the reload is postponed until the query for this backend succeeds");
         }
     }
 
@@ -315,8 +297,7 @@ final class Planner {
         List<String> entryPoints = service.entryPoints();
         return renderer.config().frontends().stream()
                         .anyMatch(frontend -> service.key().equals(frontend.defaultService()))
-                || loaded.services().stream()
-                        .anyMatch(old -> !Collections.disjoint(old.entryPoints(), entryPoints));
+                || loaded.services().stream().anyMatch(old -> !Collections.disjoint(old.entryPoints(), entryPoints));
     }
 
     /** Protects the routes of published services that the controller does not know yet. */
@@ -324,8 +305,7 @@ final class Planner {
         if (!renderer.config().awaitsServiceList()) {
             return;
         }
-        if (seen.isTakeover()
-                || !state.known().map(Structure::routes).allMatch(wanted.routes()::containsAll)) {
+        if (seen.isTakeover() || !state.known().map(Structure::routes).allMatch(wanted.routes()::containsAll)) {
             postponeReload("the reload is postponed until an agent has listed the services");
         }
     }
@@ -343,10 +323,8 @@ final class Planner {
             return;
         }
         // A new writer enters service through WriterHandover, after the reload.
-        List<DesiredServer> instances =
-                service.balancing().singleWriter() ? List.of() : next.instances();
-        var weights =
-                ServerWeights.assign(instances, service.balancing().split(), _ -> Health.ABSENT);
+        List<DesiredServer> instances = service.balancing().singleWriter() ? List.of() : next.instances();
+        var weights = ServerWeights.assign(instances, service.balancing().split(), _ -> Health.ABSENT);
         list(service.key(), Map.of(), weights.served());
     }
 
@@ -371,6 +349,8 @@ final class Planner {
     }
 
     private static @Nullable Backend backend(@Nullable Structure structure, View view) {
-        return structure == null ? null : structure.backends().get(view.service().key());
+        return structure == null
+                ? null
+                : structure.backends().get(view.service().key());
     }
 }

@@ -5,11 +5,11 @@ import java.util.function.LongSupplier;
 import registry.common.task.Clock;
 
 /**
- * The rate limit for publishing: a burst of about 20 reloads, and then one per minute. Reloads are
- * limited because each leaves an old worker running for as long as it has connections.
+ * The rate limit for publishing: a burst of about 20 reloads, and then one per minute. Reloads are limited because each
+ * leaves an old worker running for as long as it has connections.
  *
- * <p>A change is charged in advance for its reload, and the changes that follow before that reload
- * starts are free. Reloads for other reasons therefore cost nothing. Not thread-safe.
+ * <p>A change is charged in advance for its reload, and the changes that follow before that reload starts are free.
+ * Reloads for other reasons therefore cost nothing. Not thread-safe.
  */
 final class PublishLimiter {
     private static final long RELOAD_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();

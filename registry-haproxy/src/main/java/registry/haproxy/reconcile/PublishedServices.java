@@ -42,22 +42,21 @@ import registry.haproxy.reload.ConfigWriter;
 import registry.haproxy.render.ConfigFile;
 
 /**
- * A watch on the catalog that adds a backend and a route for each {@code publish} rule and each
- * service that has the rule's tag. The route is derived only from the service name, because ACLs
- * protect service names but not tags or metadata.
+ * A watch on the catalog that adds a backend and a route for each {@code publish} rule and each service that has the
+ * rule's tag. The route is derived only from the service name, because ACLs protect service names but not tags or
+ * metadata.
  */
 public final class PublishedServices implements Runnable {
     private static final Logger log = LoggerFactory.getLogger(PublishedServices.class);
 
     /**
-     * The maximum number of services for each publish rule. Each service needs one connection to
-     * the agent, and memory in the controller and in HAProxy.
+     * The maximum number of services for each publish rule. Each service needs one connection to the agent, and memory
+     * in the controller and in HAProxy.
      */
     private static final int MAX_SERVICES = 1000;
 
     private static final int MAX_REPORTED_ERRORS = 20;
-    private static final Pattern DNS_LABEL =
-            Pattern.compile("[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?");
+    private static final Pattern DNS_LABEL = Pattern.compile("[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?");
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration REFRESH_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration MIN_POLL_INTERVAL = Duration.ofMillis(500);
@@ -80,10 +79,7 @@ public final class PublishedServices implements Runnable {
     private final Supplier<List<RegistryClient>> agents;
     private final Consumer<ControllerConfig> onChange;
 
-    /**
-     * The matches to publish, oldest first. If a rule gives two services the same route, the older
-     * one keeps it.
-     */
+    /** The matches to publish, oldest first. If a rule gives two services the same route, the older one keeps it. */
     @GuardedBy("this")
     private final Set<Match> listed = new LinkedHashSet<>();
 
@@ -92,8 +88,8 @@ public final class PublishedServices implements Runnable {
     private final Map<Match, String> rejected = new HashMap<>();
 
     /**
-     * The tags of the services that matched a rule in the last response. With them, a reload that
-     * changes a rule's tag keeps its services even if no agent responds.
+     * The tags of the services that matched a rule in the last response. With them, a reload that changes a rule's tag
+     * keeps its services even if no agent responds.
      */
     @GuardedBy("this")
     private final Map<String, List<String>> tags = new LinkedHashMap<>();
@@ -114,8 +110,8 @@ public final class PublishedServices implements Runnable {
     private int agentIndex;
 
     /**
-     * Creates a watch. It initially publishes the services that the previous run saved, so that
-     * they are served even if the registry is unavailable.
+     * Creates a watch. It initially publishes the services that the previous run saved, so that they are served even if
+     * the registry is unavailable.
      *
      * @param agents the agents to query; the watch switches to the next one after a failure
      * @param onChange receives the configuration with the published services added
@@ -139,7 +135,8 @@ public final class PublishedServices implements Runnable {
             String name = key.substring(key.lastIndexOf(':') + 1);
             for (PublishRule rule : baseConfig.publish()) {
                 if (rule.backend(name).equals(key)
-                        && desired.view(rule.services(name, Set.of()).getFirst()).isKnown()) {
+                        && desired.view(rule.services(name, Set.of()).getFirst())
+                                .isKnown()) {
                     listed.add(new Match(rule.name(), name));
                 }
             }
@@ -154,46 +151,35 @@ public final class PublishedServices implements Runnable {
      *
      * @throws IOException if no agent responds
      */
-    public static ControllerConfig fetch(ControllerConfig baseConfig)
-            throws IOException, InterruptedException {
+    public static ControllerConfig fetch(ControllerConfig baseConfig) throws IOException, InterruptedException {
         List<RegistryClient> agents = CatalogWatches.clients(baseConfig);
-        var published =
-                new PublishedServices(
-                        baseConfig,
-                        DesiredState.of(baseConfig),
-                        () -> agents,
-                        _ -> {},
-                        () -> 0,
-                        Clock.SYSTEM);
+        var published = new PublishedServices(
+                baseConfig, DesiredState.of(baseConfig), () -> agents, _ -> {}, () -> 0, Clock.SYSTEM);
         for (int tries = 0; tries < agents.size(); tries++) {
             if (published.poll()) {
                 return published.served();
             }
         }
-        throw new IOException(
-                "failed to list services: the request failed on every configured agent");
+        throw new IOException("failed to list services: the request failed on every configured agent");
     }
 
     /**
-     * Applies a reloaded configuration, and retries the services that HAProxy rejected. This first
-     * lists the services, so that a route that moves to a rule is never missing. That blocks for up
-     * to two seconds for each agent that does not respond.
+     * Applies a reloaded configuration, and retries the services that HAProxy rejected. This first lists the services,
+     * so that a route that moves to a rule is never missing. That blocks for up to two seconds for each agent that does
+     * not respond.
      */
     public void updateConfig(ControllerConfig next) {
         updateConfig(next, listServices(next));
     }
 
-    /**
-     * Returns the tags of all services, or an empty map if there is no rule or no agent responds.
-     */
+    /** Returns the tags of all services, or an empty map if there is no rule or no agent responds. */
     private Map<String, List<String>> listServices(ControllerConfig next) {
         if (next.publish().isEmpty()) {
             return Map.of();
         }
         for (RegistryClient client : CatalogWatches.clients(next)) {
             try (client) {
-                Map<String, List<String>> services =
-                        decode(client.get("/v1/catalog/services", REFRESH_TIMEOUT));
+                Map<String, List<String>> services = decode(client.get("/v1/catalog/services", REFRESH_TIMEOUT));
                 return oldestFirst(next, client, services);
             } catch (IOException | UncheckedIOException | ApiException e) {
                 log.debug("failed to list services: error=\"{}\"", e.toString());
@@ -250,8 +236,8 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Runs one blocking query and returns whether it succeeded. After a failure, the next call uses
-     * the next agent. If there are no publish rules, returns true without sending a query.
+     * Runs one blocking query and returns whether it succeeded. After a failure, the next call uses the next agent. If
+     * there are no publish rules, returns true without sending a query.
      */
     private boolean poll() throws InterruptedException {
         if (baseConfig.publish().isEmpty()) {
@@ -278,8 +264,7 @@ public final class PublishedServices implements Runnable {
         }
     }
 
-    private static Map<String, List<String>> decode(RegistryClient.Response response)
-            throws IOException {
+    private static Map<String, List<String>> decode(RegistryClient.Response response) throws IOException {
         if (!response.isOk()) {
             throw new IOException("status " + response.status() + ": " + response.text());
         }
@@ -291,10 +276,10 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Reorders the services so that every controller publishes the same ones. If there are more
-     * than {@code MAX_SERVICES}, services with a match that is not yet {@code listed} are moved to
-     * the end and sorted from oldest to newest. Otherwise, and for equal ages, lowercase names come
-     * first, so that {@code Shop} does not take the host name of {@code shop}.
+     * Reorders the services so that every controller publishes the same ones. If there are more than
+     * {@code MAX_SERVICES}, services with a match that is not yet {@code listed} are moved to the end and sorted from
+     * oldest to newest. Otherwise, and for equal ages, lowercase names come first, so that {@code Shop} does not take
+     * the host name of {@code shop}.
      */
     private Map<String, List<String>> oldestFirst(
             ControllerConfig config, RegistryClient client, Map<String, List<String>> services)
@@ -302,12 +287,9 @@ public final class PublishedServices implements Runnable {
         Map<String, Long> createIndexes = new HashMap<>();
         for (Match match : matches(config, services)) {
             String name = match.service();
-            if (services.size() > MAX_SERVICES
-                    && !isListed(match)
-                    && !createIndexes.containsKey(name)) {
-                byte[] body =
-                        client.get(UrlQuery.path("/v1/catalog/service/", name), REQUEST_TIMEOUT)
-                                .body();
+            if (services.size() > MAX_SERVICES && !isListed(match) && !createIndexes.containsKey(name)) {
+                byte[] body = client.get(UrlQuery.path("/v1/catalog/service/", name), REQUEST_TIMEOUT)
+                        .body();
                 for (CatalogService instance : DecodingMemory.read(body, CatalogService[].class)) {
                     createIndexes.merge(name, instance.createIndex(), Math::min);
                 }
@@ -315,9 +297,8 @@ public final class PublishedServices implements Runnable {
         }
         Map<String, List<String>> sorted = new LinkedHashMap<>();
         services.keySet().stream()
-                .sorted(
-                        Comparator.comparing((String name) -> createIndexes.getOrDefault(name, 0L))
-                                .thenComparing(name -> !name.equals(name.toLowerCase(Locale.ROOT))))
+                .sorted(Comparator.comparing((String name) -> createIndexes.getOrDefault(name, 0L))
+                        .thenComparing(name -> !name.equals(name.toLowerCase(Locale.ROOT))))
                 .forEach(name -> sorted.put(name, services.getOrDefault(name, List.of())));
         return sorted;
     }
@@ -344,10 +325,9 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Updates the set of published services from a {@code /v1/catalog/services} response. If this
-     * changes the configuration, validates the new configuration and passes it to {@code onChange}.
-     * To avoid a reload, a response that only removes services is ignored, unless other services
-     * could not be published.
+     * Updates the set of published services from a {@code /v1/catalog/services} response. If this changes the
+     * configuration, validates the new configuration and passes it to {@code onChange}. To avoid a reload, a response
+     * that only removes services is ignored, unless other services could not be published.
      */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
     synchronized void applyServiceList(Map<String, List<String>> services) {
@@ -355,13 +335,13 @@ public final class PublishedServices implements Runnable {
         listedRules = ruleNames(baseConfig);
         baseConfig = baseConfig.withAwaitsServiceList(false);
         tags.clear();
-        current.forEach(match ->
-                tags.put(match.service(), services.getOrDefault(match.service(), List.of())));
+        current.forEach(match -> tags.put(match.service(), services.getOrDefault(match.service(), List.of())));
         // Ignore an update that only removes services, so that a deregistration does not cause a
         // reload. The unused backends are removed with the next update that is applied. Do not
         // ignore the update while some services could not be published, because the removal may
         // make room for them.
-        if (!listed.containsAll(current) || !effectiveConfig.unpublishedServices().isEmpty()) {
+        if (!listed.containsAll(current)
+                || !effectiveConfig.unpublishedServices().isEmpty()) {
             listed.removeIf(match -> !current.contains(match) && !hasInstances(match));
             listed.addAll(current);
         } else if (!effectiveConfig.awaitsServiceList()) {
@@ -370,8 +350,7 @@ public final class PublishedServices implements Runnable {
         if (!withPublished(baseConfig, listed, rejected).equals(effectiveConfig)) {
             int rejectedBefore = rejected.size();
             ControllerConfig next = validatedConfig();
-            if (rejected.size() > rejectedBefore
-                    || next.services().equals(effectiveConfig.services())) {
+            if (rejected.size() > rejectedBefore || next.services().equals(effectiveConfig.services())) {
                 // A service that cannot be published causes no reload, but it does cause
                 // validations.
                 limiter.charge();
@@ -383,8 +362,8 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Returns the configuration without the services that HAProxy rejects, so that one invalid
-     * service cannot block updates to the other services.
+     * Returns the configuration without the services that HAProxy rejects, so that one invalid service cannot block
+     * updates to the other services.
      */
     @GuardedBy("this")
     private ControllerConfig validatedConfig() {
@@ -396,8 +375,8 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Returns whether the desired state has at least one instance of the published service. This
-     * includes stale instances, which the controller keeps if the registry loses its data.
+     * Returns whether the desired state has at least one instance of the published service. This includes stale
+     * instances, which the controller keeps if the registry loses its data.
      */
     @GuardedBy("this")
     private boolean hasInstances(Match match) {
@@ -408,27 +387,22 @@ public final class PublishedServices implements Runnable {
 
     /** Returns whether a backend is that of the match, or that of its backup datacenter. */
     private static boolean isBackendOf(Match match, ServiceConfig service) {
-        return service.service().equals(match.service())
-                && service.key().startsWith(match.backend());
+        return service.service().equals(match.service()) && service.key().startsWith(match.backend());
     }
 
     /**
-     * Validates the configuration with {@code haproxy -c}. If that fails, marks each published
-     * service that is named in the error message as rejected. Returns whether any service was newly
-     * rejected.
+     * Validates the configuration with {@code haproxy -c}. If that fails, marks each published service that is named in
+     * the error message as rejected. Returns whether any service was newly rejected.
      *
-     * <p>A service whose route is in use is not marked, because the cause is then an edit, such as
-     * a typo in its rule. The reconciler rejects that edit as a whole, and the route keeps serving.
+     * <p>A service whose route is in use is not marked, because the cause is then an edit, such as a typo in its rule.
+     * The reconciler rejects that edit as a whole, and the route keeps serving.
      */
     @GuardedBy("this")
     private boolean recordRejections(ControllerConfig next) {
         int before = rejected.size();
         String error;
         try {
-            error =
-                    next.services().equals(baseConfig.services())
-                            ? null
-                            : ConfigFile.validationError(next);
+            error = next.services().equals(baseConfig.services()) ? null : ConfigFile.validationError(next);
         } catch (IOException e) {
             return false; // The reconciler will hit the same error and report it.
         }
@@ -438,11 +412,10 @@ public final class PublishedServices implements Runnable {
         }
         Set<String> inUse = new HashSet<>();
         lastValidConfig.services().forEach(service -> inUse.addAll(service.entryPoints()));
-        Set<String> kept =
-                next.services().stream()
-                        .filter(service -> service.entryPoints().stream().anyMatch(inUse::contains))
-                        .map(ServiceConfig::key)
-                        .collect(Collectors.toSet());
+        Set<String> kept = next.services().stream()
+                .filter(service -> service.entryPoints().stream().anyMatch(inUse::contains))
+                .map(ServiceConfig::key)
+                .collect(Collectors.toSet());
         for (ServiceConfig service : next.services()) {
             String key = service.key();
             if (error.matches("(?s)(.*[^\\w:.-])?" + Pattern.quote(key) + "([^\\w:.-].*)?")) {
@@ -471,9 +444,9 @@ public final class PublishedServices implements Runnable {
     }
 
     /**
-     * Returns the configuration, extended with a backend and a route for each match. The rules
-     * affect each other only if they create an identical route, which goes to the first rule. A
-     * match that cannot be published is listed in {@link ControllerConfig#unpublishedServices}.
+     * Returns the configuration, extended with a backend and a route for each match. The rules affect each other only
+     * if they create an identical route, which goes to the first rule. A match that cannot be published is listed in
+     * {@link ControllerConfig#unpublishedServices}.
      *
      * @param listed the matches, oldest first
      * @param rejected the validation errors of the matches that must not be added
@@ -496,14 +469,10 @@ public final class PublishedServices implements Runnable {
                 if (!DNS_LABEL.matcher(name).matches()) {
                     error = "name is not a valid DNS label";
                 } else if (owner != null) {
-                    error =
-                            (rule.hasHostPerService() ? "host name" : "path")
-                                    + " is already used by "
-                                    + owner.key();
+                    error = (rule.hasHostPerService() ? "host name" : "path") + " is already used by " + owner.key();
                 } else if (publishedCount >= MAX_SERVICES) {
-                    error =
-                            "the publish rule for the tag %s has reached its limit of %d services"
-                                    .formatted(rule.tag(), MAX_SERVICES);
+                    error = "the publish rule for the tag %s has reached its limit of %d services"
+                            .formatted(rule.tag(), MAX_SERVICES);
                 }
                 if (error == null) {
                     List<ServiceConfig> added = rule.services(name, keys);

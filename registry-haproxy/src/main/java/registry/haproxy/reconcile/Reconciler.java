@@ -40,21 +40,21 @@ import registry.haproxy.status.StatusBoard;
 import registry.haproxy.status.StatusMonitor;
 
 /**
- * The control loop that makes HAProxy serve the {@link DesiredState}. A pass runs on every change
- * and twice a second, and has three steps:
+ * The control loop that makes HAProxy serve the {@link DesiredState}. A pass runs on every change and twice a second,
+ * and has three steps:
  *
  * <ol>
  *   <li><b>Observe</b> HAProxy, its master and the progress of the background work.
  *   <li><b>Plan</b> the changes; see {@link Plan}.
- *   <li><b>Apply</b> the plan. Commands go to HAProxy directly. Validation, the {@link
- *       ConfigWriter} and the {@link StatusMonitor} run in the background, so that they do not
- *       delay server changes. Only a reload waits for the files.
+ *   <li><b>Apply</b> the plan. Commands go to HAProxy directly. Validation, the {@link ConfigWriter} and the
+ *       {@link StatusMonitor} run in the background, so that they do not delay server changes. Only a reload waits for
+ *       the files.
  * </ol>
  *
- * <p>The loop is level-triggered. It compares the desired state with what HAProxy reports, not with
- * the commands that it sent earlier, so a restart of either process or a manual change needs no
- * special handling. Only {@link SlotHistory} remembers earlier states of the servers. The public
- * methods are thread-safe. All other state belongs to the loop.
+ * <p>The loop is level-triggered. It compares the desired state with what HAProxy reports, not with the commands that
+ * it sent earlier, so a restart of either process or a manual change needs no special handling. Only
+ * {@link SlotHistory} remembers earlier states of the servers. The public methods are thread-safe. All other state
+ * belongs to the loop.
  */
 public final class Reconciler implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Reconciler.class);
@@ -101,8 +101,7 @@ public final class Reconciler implements AutoCloseable {
     /**
      * Creates a reconciler. Call {@link #start} to start it.
      *
-     * @param watch receives the services to watch, which include removed ones until their backends
-     *     have left HAProxy
+     * @param watch receives the services to watch, which include removed ones until their backends have left HAProxy
      * @param onPass called after each pass
      * @param onCrash called if a pass fails in a way that cannot be reported as a problem
      */
@@ -128,20 +127,10 @@ public final class Reconciler implements AutoCloseable {
         this.writer = new ConfigWriter(config, clock);
         this.validator = new ConfigValidator(clock, loop::wake);
         this.oldWorkers = new OldWorkers(config.dataDir());
-        this.monitor =
-                new StatusMonitor(
-                        haproxy.api(),
-                        desired,
-                        oldWorkers,
-                        status,
-                        clock,
-                        reason -> loop.execute(() -> forceReload(reason)));
-        this.reload =
-                new ReloadState(
-                                config.haproxy().installation().config(),
-                                writer.readStructure(),
-                                configuredAt)
-                        .withRunning(writer.readRunningStructure());
+        this.monitor = new StatusMonitor(
+                haproxy.api(), desired, oldWorkers, status, clock, reason -> loop.execute(() -> forceReload(reason)));
+        this.reload = new ReloadState(config.haproxy().installation().config(), writer.readStructure(), configuredAt)
+                .withRunning(writer.readRunningStructure());
     }
 
     /** Starts the watches and the passes. */
@@ -210,10 +199,7 @@ public final class Reconciler implements AutoCloseable {
     /** Returns whether the registry has responded, or has had enough time to do so. */
     private boolean mayStart(long now) {
         List<View> views = desired.views(watched);
-        Duration timeout =
-                views.stream().allMatch(View::isKnown)
-                        ? CACHE_REFRESH_TIMEOUT
-                        : FIRST_RESPONSE_TIMEOUT;
+        Duration timeout = views.stream().allMatch(View::isKnown) ? CACHE_REFRESH_TIMEOUT : FIRST_RESPONSE_TIMEOUT;
         return views.stream().allMatch(view -> view.lastResponseAt() != null)
                 || now - configuredAt >= timeout.toNanos();
     }
@@ -223,22 +209,18 @@ public final class Reconciler implements AutoCloseable {
         List<String> problems = new ArrayList<>();
         boolean isBusy = true;
         try (HaproxyProbe.Connection connection = haproxy.connect()) {
-            Observation seen =
-                    haproxy.observe(
-                            connection,
-                            renderer.config(),
-                            worker -> history.observe(worker, renderer::checkInterval, now),
-                            writer.written(),
-                            validator.result(),
-                            now);
+            Observation seen = haproxy.observe(
+                    connection,
+                    renderer.config(),
+                    worker -> history.observe(worker, renderer::checkInterval, now),
+                    writer.written(),
+                    validator.result(),
+                    now);
             haproxy.version()
                     .filter(version -> !version.equals(renderer.haproxyVersion()))
-                    .ifPresent(
-                            version -> renderer = new ConfigRenderer(renderer.config(), version));
+                    .ifPresent(version -> renderer = new ConfigRenderer(renderer.config(), version));
             boolean hasWaited = now - configuredAt >= FIRST_RESPONSE_TIMEOUT.toNanos();
-            var plan =
-                    new Planner(renderer, seen, reload, history)
-                            .plan(desired.views(watched), hasWaited, now);
+            var plan = new Planner(renderer, seen, reload, history).plan(desired.views(watched), hasWaited, now);
             lastPlan = plan;
             isBusy = apply(plan, seen, connection.session(), problems, now);
         } catch (IOException e) {
@@ -258,8 +240,7 @@ public final class Reconciler implements AutoCloseable {
     }
 
     /** Applies a plan, and returns whether the next pass should follow soon. */
-    private boolean apply(
-            Plan plan, Observation seen, @Nullable Session session, List<String> problems, long now)
+    private boolean apply(Plan plan, Observation seen, @Nullable Session session, List<String> problems, long now)
             throws IOException {
         problems.addAll(plan.problems());
         ReloadState before = reload;
@@ -272,11 +253,10 @@ public final class Reconciler implements AutoCloseable {
         Worker worker = seen.worker();
         if (session == null || worker == null) {
             ConfigWriter.Written written = seen.written();
-            boolean hasFiles =
-                    files == null
-                            || written.failure() != null
-                            || (written.layout() != null
-                                    && written.version() == files.structure().version());
+            boolean hasFiles = files == null
+                    || written.failure() != null
+                    || (written.layout() != null
+                            && written.version() == files.structure().version());
             if (hasFiles && reload.isIdle()) {
                 haproxy.startIfSupervised();
             }
@@ -288,11 +268,7 @@ public final class Reconciler implements AutoCloseable {
         }
         boolean hasChanged = send(session, changes, problems, now);
         MasterCli master = haproxy.master();
-        if (send(
-                session,
-                WriterHandover.advance(plan.safeHandovers(), session, master),
-                problems,
-                now)) {
+        if (send(session, WriterHandover.advance(plan.safeHandovers(), session, master), problems, now)) {
             // Until the next pass lists the new writer in the file, a reload would lose it.
             loop.wake();
         }
@@ -302,15 +278,15 @@ public final class Reconciler implements AutoCloseable {
         }
         Structure running = reload.running();
         if (master != null && seen.processes() != null && running != null && !reload.isLoading()) {
-            oldWorkers.closeDueConnections(
-                    master, seen.processes(), worker, running, plan.services(), now);
+            oldWorkers.closeDueConnections(master, seen.processes(), worker, running, plan.services(), now);
         }
         // Save the result of a first check promptly, because a reload would discard it.
         boolean awaitsCheck =
-                worker.servers().values().stream()
-                        .flatMap(List::stream)
-                        .anyMatch(Slot::isAwaitingCheck);
-        return hasChanged || awaitsCheck || !reload.isIdle() || !plan.handovers().isEmpty();
+                worker.servers().values().stream().flatMap(List::stream).anyMatch(Slot::isAwaitingCheck);
+        return hasChanged
+                || awaitsCheck
+                || !reload.isIdle()
+                || !plan.handovers().isEmpty();
     }
 
     private void advanceReload(Plan plan, ReloadState before) {
@@ -360,7 +336,8 @@ public final class Reconciler implements AutoCloseable {
                 continue;
             }
             problems.add(error);
-            long dueAt = reloadDueAt.computeIfAbsent(error, _ -> now + reloadDelay().toNanos());
+            long dueAt =
+                    reloadDueAt.computeIfAbsent(error, _ -> now + reloadDelay().toNanos());
             if (now - dueAt >= 0 && reload.isIdle() && reload.rejection() == null) {
                 reloadDueAt.put(error, now + ERROR_RELOAD_INTERVAL.toNanos());
                 forceReload(error);
@@ -389,21 +366,16 @@ public final class Reconciler implements AutoCloseable {
             problems.addFirst(reload.rejection().reason());
         }
         Plan plan = lastPlan;
-        monitor.update(
-                new PassResult(
-                        renderer,
-                        plan == null ? null : plan.target(),
-                        plan == null ? List.of() : plan.services(),
-                        haproxy.worker(),
-                        plan != null
-                                && plan.isConverged()
-                                && !plan.needsReload()
-                                && !reload.isLoading()
-                                && problems.isEmpty(),
-                        new PassResult.Reloads(reload.reloads(), reload.isLoading()),
-                        changeCount,
-                        haproxy.outage(now),
-                        problems));
+        monitor.update(new PassResult(
+                renderer,
+                plan == null ? null : plan.target(),
+                plan == null ? List.of() : plan.services(),
+                haproxy.worker(),
+                plan != null && plan.isConverged() && !plan.needsReload() && !reload.isLoading() && problems.isEmpty(),
+                new PassResult.Reloads(reload.reloads(), reload.isLoading()),
+                changeCount,
+                haproxy.outage(now),
+                problems));
     }
 
     /** Stops the passes, and writes all files once more. */

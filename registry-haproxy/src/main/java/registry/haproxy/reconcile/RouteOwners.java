@@ -22,11 +22,12 @@ final class RouteOwners {
     RouteOwners(List<ServiceConfig> entries) {
         for (ServiceConfig entry : entries) {
             for (Route route : entry.routes()) {
-                route.keys()
-                        .forEach(key -> configured.put(new Location(route.frontend(), key), entry));
+                route.keys().forEach(key -> configured.put(new Location(route.frontend(), key), entry));
                 for (String host : route.hosts()) {
                     var location = new Location(route.frontend(), host.toLowerCase(Locale.ROOT));
-                    configuredHosts.computeIfAbsent(location, _ -> new ArrayList<>()).add(entry);
+                    configuredHosts
+                            .computeIfAbsent(location, _ -> new ArrayList<>())
+                            .add(entry);
                 }
             }
         }
@@ -43,20 +44,19 @@ final class RouteOwners {
     }
 
     /**
-     * Returns the backend that keeps a rule from publishing a service, or null if there is none.
-     * Such a backend has the same route, or is the entry of another service whose host name the
-     * service would obtain through its own name.
+     * Returns the backend that keeps a rule from publishing a service, or null if there is none. Such a backend has the
+     * same route, or is the entry of another service whose host name the service would obtain through its own name.
      */
-    @Nullable ServiceConfig conflicting(PublishRule rule, String service) {
+    @Nullable
+    ServiceConfig conflicting(PublishRule rule, String service) {
         Route route = rule.route(service);
         Location location = locationOf(route);
         ServiceConfig owner = configured.getOrDefault(location, published.get(location));
         if (owner != null || !rule.hasHostPerService()) {
             return owner;
         }
-        List<ServiceConfig> entries =
-                configuredHosts.getOrDefault(
-                        new Location(route.frontend(), route.hosts().getFirst()), List.of());
+        List<ServiceConfig> entries = configuredHosts.getOrDefault(
+                new Location(route.frontend(), route.hosts().getFirst()), List.of());
         boolean isOwnHost = entries.stream().anyMatch(entry -> entry.service().equals(service));
         return entries.isEmpty() || isOwnHost ? null : entries.getFirst();
     }

@@ -17,19 +17,18 @@ import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.Worker;
 
 /**
- * The past of each slot, which HAProxy does not report. HAProxy attaches state to a server, and a
- * slot is one server for many successive instances. This record makes that state follow the
- * instance:
+ * The past of each slot, which HAProxy does not report. HAProxy attaches state to a server, and a slot is one server
+ * for many successive instances. This record makes that state follow the instance:
  *
  * <ul>
- *   <li>Stick tables and hashes refer to a server's name, ID or position. {@link #assign} therefore
- *       gives a returning instance its former slot.
- *   <li>A server keeps its last check result during maintenance and after an address change. {@link
- *       #observe} hides that result from the rest of the controller.
+ *   <li>Stick tables and hashes refer to a server's name, ID or position. {@link #assign} therefore gives a returning
+ *       instance its former slot.
+ *   <li>A server keeps its last check result during maintenance and after an address change. {@link #observe} hides
+ *       that result from the rest of the controller.
  * </ul>
  *
- * <p>The record survives reloads, but not a restart of the controller. Only the {@link Reconciler}
- * modifies it. Not thread-safe.
+ * <p>The record survives reloads, but not a restart of the controller. Only the {@link Reconciler} modifies it. Not
+ * thread-safe.
  */
 final class SlotHistory {
     /** The allowance for a check that starts late. */
@@ -82,7 +81,8 @@ final class SlotHistory {
             }
             if (isOccupied && (isReassigned || !entry.isOccupied)) {
                 entry.isCheckPending = true;
-                entry.checkDueAt = now + checkInterval.apply(backend).plus(CHECK_MARGIN).toNanos();
+                entry.checkDueAt =
+                        now + checkInterval.apply(backend).plus(CHECK_MARGIN).toNanos();
             }
             if (isOccupied || isReassigned) {
                 entry.endpoint = slot.endpoint();
@@ -96,8 +96,7 @@ final class SlotHistory {
                 return slot;
             }
             // A server that is down again is not waiting. Its agent may have reported the failure.
-            return slot.withCheckStatus(
-                    entry.wasUp && !slot.isUp() ? Slot.UNCHECKED : Slot.CHECK_PENDING);
+            return slot.withCheckStatus(entry.wasUp && !slot.isUp() ? Slot.UNCHECKED : Slot.CHECK_PENDING);
         });
     }
 
@@ -113,25 +112,23 @@ final class SlotHistory {
     }
 
     /**
-     * Records the admissions of a plan that has been applied. A server can fail its check before
-     * the next observation sees it up, and must not be admitted again.
+     * Records the admissions of a plan that has been applied. A server can fail its check before the next observation
+     * sees it up, and must not be admitted again.
      */
     void recordAdmissions(SlotPlan plan) {
         plan.admitted().forEach(slot -> entry(plan.service().key(), slot).wasUp = true);
     }
 
     private Entry entry(String backend, Slot slot) {
-        return backends.computeIfAbsent(backend, _ -> new HashMap<>())
-                .computeIfAbsent(slot.id(), _ -> new Entry());
+        return backends.computeIfAbsent(backend, _ -> new HashMap<>()).computeIfAbsent(slot.id(), _ -> new Entry());
     }
 
     /**
-     * Chooses slots for as many instances as possible, and returns the instances by slot number.
-     * Returning instances get their former slots. The others get never-used slots, and then the
-     * longest vacant ones, whose instances are the least likely to return.
+     * Chooses slots for as many instances as possible, and returns the instances by slot number. Returning instances
+     * get their former slots. The others get never-used slots, and then the longest vacant ones, whose instances are
+     * the least likely to return.
      */
-    Map<Integer, DesiredServer> assign(
-            String backend, List<DesiredServer> instances, Collection<Integer> vacant) {
+    Map<Integer, DesiredServer> assign(String backend, List<DesiredServer> instances, Collection<Integer> vacant) {
         if (instances.isEmpty()) {
             return Map.of();
         }

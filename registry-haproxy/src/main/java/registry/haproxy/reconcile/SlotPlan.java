@@ -17,9 +17,8 @@ import registry.haproxy.runtime.SlotChange;
 /**
  * The changes that make the servers of one backend match the desired instances.
  *
- * @param removals the changes that take servers out of load balancing. They are applied first. To
- *     keep a usable server in the backend, the plan may put these changes at the end of {@code
- *     additions} instead.
+ * @param removals the changes that take servers out of load balancing. They are applied first. To keep a usable server
+ *     in the backend, the plan may put these changes at the end of {@code additions} instead.
  * @param additions the changes that add or update servers
  * @param cleanups the changes that close remaining connections and free slots; applied last
  * @param placed the instance that each slot has after the changes, by slot number
@@ -40,48 +39,40 @@ public record SlotPlan(
      * The slots that a plan can use.
      *
      * @param slots the servers as HAProxy currently reports them
-     * @param isConnected tests whether a server still has connections. It is called only for
-     *     servers that are out of service.
-     * @param maxKept the number of departing servers that may stay in service while their
-     *     successors wait for a slot or a weight
+     * @param isConnected tests whether a server still has connections. It is called only for servers that are out of
+     *     service.
+     * @param maxKept the number of departing servers that may stay in service while their successors wait for a slot or
+     *     a weight
      */
     record Pool(List<Slot> slots, Predicate<Slot> isConnected, SlotHistory history, int maxKept) {}
 
     /**
-     * Returns the slots that are not retired. A slot is retired if it is out of service, has no
-     * connections, and still has the address of an instance that is no longer desired. Some
-     * backends cannot reuse slots. Omitting their retired slots keeps the plan from freeing or
-     * reassigning them.
+     * Returns the slots that are not retired. A slot is retired if it is out of service, has no connections, and still
+     * has the address of an instance that is no longer desired. Some backends cannot reuse slots. Omitting their
+     * retired slots keeps the plan from freeing or reassigning them.
      */
-    static List<Slot> withoutRetired(
-            List<Slot> slots, List<DesiredServer> instances, Predicate<Slot> isConnected) {
+    static List<Slot> withoutRetired(List<Slot> slots, List<DesiredServer> instances, Predicate<Slot> isConnected) {
         Set<Endpoint> desiredEndpoints =
                 instances.stream().map(DesiredServer::endpoint).collect(Collectors.toSet());
         return slots.stream()
-                .filter(slot ->
-                        slot.isInService()
-                                || slot.isUnused()
-                                || desiredEndpoints.contains(slot.endpoint())
-                                || isConnected.test(slot))
+                .filter(slot -> slot.isInService()
+                        || slot.isUnused()
+                        || desiredEndpoints.contains(slot.endpoint())
+                        || isConnected.test(slot))
                 .toList();
     }
 
     boolean isEmpty() {
-        return removals.isEmpty()
-                && additions.isEmpty()
-                && cleanups.isEmpty()
-                && unplaced.isEmpty();
+        return removals.isEmpty() && additions.isEmpty() && cleanups.isEmpty() && unplaced.isEmpty();
     }
 
     SlotPlan withoutAdditions() {
-        return new SlotPlan(
-                service, removals, List.of(), cleanups, placed, unplaced, Set.of(), isMakingRoom);
+        return new SlotPlan(service, removals, List.of(), cleanups, placed, unplaced, Set.of(), isMakingRoom);
     }
 
     /**
-     * Returns the changes of all plans in the order to apply them: removals, additions, and then
-     * cleanups. Removals come first, because a server that fails requests is worse than one that is
-     * missing.
+     * Returns the changes of all plans in the order to apply them: removals, additions, and then cleanups. Removals
+     * come first, because a server that fails requests is worse than one that is missing.
      */
     public static List<SlotChange> changes(List<SlotPlan> plans) {
         return Stream.<Function<SlotPlan, List<SlotChange>>>of(

@@ -19,12 +19,12 @@ import registry.haproxy.runtime.SlotChange;
  * The computation of one {@link SlotPlan}. An instance of this class is used once.
  *
  * <ol>
- *   <li>Find the slot that each desired instance already has, and let {@link SlotHistory} choose
- *       idle slots for the others.
- *   <li>If no usable server would stay, decide how to bridge the gap. Successors skip their first
- *       check if the {@link Admission} allows it. If none can serve yet, old servers are kept.
- *   <li>Update the assigned slots, and take every other slot one step toward being free: out of
- *       service first, then without connections, and then without an address.
+ *   <li>Find the slot that each desired instance already has, and let {@link SlotHistory} choose idle slots for the
+ *       others.
+ *   <li>If no usable server would stay, decide how to bridge the gap. Successors skip their first check if the
+ *       {@link Admission} allows it. If none can serve yet, old servers are kept.
+ *   <li>Update the assigned slots, and take every other slot one step toward being free: out of service first, then
+ *       without connections, and then without an address.
  *   <li>Order the removals after the additions if the backend would otherwise be briefly empty.
  * </ol>
  */
@@ -61,8 +61,7 @@ final class SlotPlanner {
     private final Set<Slot> admitted = new HashSet<>();
 
     /** Creates a planner. {@link SlotPlan#of} describes the parameters. */
-    SlotPlanner(
-            ServiceConfig service, Admission admission, Set<Endpoint> expired, SlotPlan.Pool pool) {
+    SlotPlanner(ServiceConfig service, Admission admission, Set<Endpoint> expired, SlotPlan.Pool pool) {
         this.service = service;
         this.admission = admission;
         this.expired = expired;
@@ -96,8 +95,7 @@ final class SlotPlanner {
             additions.addAll(removals);
             removals.clear();
         }
-        return new SlotPlan(
-                service, removals, additions, cleanups, placed, unplaced, admitted, isMakingRoom);
+        return new SlotPlan(service, removals, additions, cleanups, placed, unplaced, admitted, isMakingRoom);
     }
 
     /** If several slots have the same endpoint, one that is in service is preferred. */
@@ -107,8 +105,7 @@ final class SlotPlanner {
                 assigned.merge(
                         slot.endpoint(),
                         slot,
-                        (first, other) ->
-                                first.isInService() || !other.isInService() ? first : other);
+                        (first, other) -> first.isInService() || !other.isInService() ? first : other);
             }
         }
         for (DesiredServer instance : desired.values()) {
@@ -122,13 +119,11 @@ final class SlotPlanner {
     }
 
     private void assignIdleSlots() {
-        List<Slot> idle =
-                pool.slots().stream()
-                        .filter(slot -> isIdle(slot) && !placed.containsKey(slot.id()))
-                        .toList();
-        placed.putAll(
-                pool.history()
-                        .assign(service.key(), unplaced, idle.stream().map(Slot::id).toList()));
+        List<Slot> idle = pool.slots().stream()
+                .filter(slot -> isIdle(slot) && !placed.containsKey(slot.id()))
+                .toList();
+        placed.putAll(pool.history()
+                .assign(service.key(), unplaced, idle.stream().map(Slot::id).toList()));
         for (Slot slot : idle) {
             DesiredServer instance = placed.get(slot.id());
             if (instance != null) {
@@ -143,18 +138,19 @@ final class SlotPlanner {
         if (service.balancing().singleWriter() || service.retention().onEmpty().isZero()) {
             return List.of();
         }
-        Readiness best =
-                desired.values().stream()
-                        .map(this::readiness)
-                        .min(Comparator.naturalOrder())
-                        .orElse(Readiness.UNUSABLE);
-        int limit =
-                switch (best) {
-                    case READY, UNUSABLE -> 0;
-                    case AWAITS_CHECK -> departing.size();
-                    case AWAITS_SLOT_OR_WEIGHT -> pool.maxKept();
-                };
-        return departing.stream().filter(slot -> !getsZeroWeight(slot)).limit(limit).toList();
+        Readiness best = desired.values().stream()
+                .map(this::readiness)
+                .min(Comparator.naturalOrder())
+                .orElse(Readiness.UNUSABLE);
+        int limit = switch (best) {
+            case READY, UNUSABLE -> 0;
+            case AWAITS_CHECK -> departing.size();
+            case AWAITS_SLOT_OR_WEIGHT -> pool.maxKept();
+        };
+        return departing.stream()
+                .filter(slot -> !getsZeroWeight(slot))
+                .limit(limit)
+                .toList();
     }
 
     private Readiness readiness(DesiredServer instance) {
@@ -173,9 +169,7 @@ final class SlotPlanner {
             return Readiness.AWAITS_CHECK;
         }
         // HAProxy may reject every other weight until a reload.
-        return slot.weight() == 0 && !slot.hasAgent()
-                ? Readiness.AWAITS_SLOT_OR_WEIGHT
-                : Readiness.READY;
+        return slot.weight() == 0 && !slot.hasAgent() ? Readiness.AWAITS_SLOT_OR_WEIGHT : Readiness.READY;
     }
 
     private void update(Slot slot, DesiredServer instance, boolean waitsForCheck) {

@@ -14,18 +14,14 @@ import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.SlotChange;
 
 /**
- * Switches a {@code single_writer} service from one instance to another, without letting HAProxy be
- * connected to both at the same time. The one instance that receives the service's traffic is
- * called the <em>writer</em>.
+ * Switches a {@code single_writer} service from one instance to another, without letting HAProxy be connected to both
+ * at the same time. The one instance that receives the service's traffic is called the <em>writer</em>.
  *
  * <ol>
- *   <li>{@link SlotPlan} puts the old writer into maintenance and closes its connections in the
- *       current worker.
- *   <li>The configuration file is rewritten. It now contains neither instance, because {@link Plan}
- *       lists a writer only while it is in service. A reload therefore cannot restore the old
- *       writer or enable the new one.
- *   <li>The connections in the old workers are closed. This requires the master socket; without it,
- *       they stay open.
+ *   <li>{@link SlotPlan} puts the old writer into maintenance and closes its connections in the current worker.
+ *   <li>The configuration file is rewritten. It now contains neither instance, because {@link Plan} lists a writer only
+ *       while it is in service. A reload therefore cannot restore the old writer or enable the new one.
+ *   <li>The connections in the old workers are closed. This requires the master socket; without it, they stay open.
  *   <li>When a later pass finds no connection in any worker, it puts the new writer into service.
  * </ol>
  *
@@ -33,8 +29,7 @@ import registry.haproxy.runtime.SlotChange;
  */
 final class WriterHandover {
     /** A row of {@code show sess}: the ID, frontend, backend and server of a stream. */
-    private static final Pattern STREAM =
-            Pattern.compile("(?m)^(0x[0-9a-f]+): .* fe=(\\S+) be=(\\S+) srv=(\\S+) ");
+    private static final Pattern STREAM = Pattern.compile("(?m)^(0x[0-9a-f]+): .* fe=(\\S+) be=(\\S+) srv=(\\S+) ");
 
     private WriterHandover() {}
 
@@ -51,17 +46,17 @@ final class WriterHandover {
     }
 
     /**
-     * Advances the pending handovers. Closes the old workers' connections to each affected backend.
-     * If a backend has no connections left to close, the result includes the changes that enable
-     * its new writer. Call this method after the configuration file has been written.
+     * Advances the pending handovers. Closes the old workers' connections to each affected backend. If a backend has no
+     * connections left to close, the result includes the changes that enable its new writer. Call this method after the
+     * configuration file has been written.
      *
      * @param current a session with the worker for which the plans were computed
-     * @param master the master CLI, or null if there is no master socket. If null, connections in
-     *     old workers stay open.
+     * @param master the master CLI, or null if there is no master socket. If null, connections in old workers stay
+     *     open.
      * @throws IOException if a worker does not respond, and may therefore still have connections
      */
-    static List<SlotChange> advance(
-            List<SlotPlan> plans, Session current, @Nullable MasterCli master) throws IOException {
+    static List<SlotChange> advance(List<SlotPlan> plans, Session current, @Nullable MasterCli master)
+            throws IOException {
         List<SlotChange> changes = new ArrayList<>();
         for (SlotPlan plan : plans) {
             if (isPending(plan)) {
@@ -76,42 +71,35 @@ final class WriterHandover {
     }
 
     /**
-     * Closes the backend's connections in all old workers. Returns true if there were none to close
-     * and no reload is in progress.
+     * Closes the backend's connections in all old workers. Returns true if there were none to close and no reload is in
+     * progress.
      */
-    private static boolean closeInOldWorkers(String backend, Session current, MasterCli master)
-            throws IOException {
+    private static boolean closeInOldWorkers(String backend, Session current, MasterCli master) throws IOException {
         MasterCli.Processes processes = master.processes();
         long currentPid = current.info("Pid");
         List<String> closed = new ArrayList<>();
-        master.forEachWorker(
-                processes.oldExcept(currentPid),
-                (_, worker) -> {
-                    for (String stream : streams(worker, backend)) {
-                        worker.send("shutdown session " + stream);
-                        closed.add(stream);
-                    }
-                });
+        master.forEachWorker(processes.oldExcept(currentPid), (_, worker) -> {
+            for (String stream : streams(worker, backend)) {
+                worker.send("shutdown session " + stream);
+                closed.add(stream);
+            }
+        });
         return closed.isEmpty() && !processes.isReplacing(currentPid);
     }
 
     /**
-     * Returns the IDs of the service's streams that are assigned to one of the backend's servers or
-     * have no server yet.
+     * Returns the IDs of the service's streams that are assigned to one of the backend's servers or have no server yet.
      */
     private static List<String> streams(Session worker, String backend) throws IOException {
         // Send "show servers state" first, because Slot.parse throws an exception if the reply is
         // an error. An error reply to "show sess" would be mistaken for an empty list of streams.
-        Set<String> servers =
-                Slot.parse(worker.send("show servers state"))
-                        .getOrDefault(backend, List.of())
-                        .stream()
-                        .map(Slot::name)
-                        .collect(Collectors.toSet());
+        Set<String> servers = Slot.parse(worker.send("show servers state")).getOrDefault(backend, List.of()).stream()
+                .map(Slot::name)
+                .collect(Collectors.toSet());
         List<String> streams = new ArrayList<>();
-        for (MatchResult row : STREAM.matcher(worker.send("show sess")).results().toList()) {
-            boolean isOfService =
-                    row.group(3).equals(backend) || row.group(2).equals(backend + ":in");
+        for (MatchResult row :
+                STREAM.matcher(worker.send("show sess")).results().toList()) {
+            boolean isOfService = row.group(3).equals(backend) || row.group(2).equals(backend + ":in");
             if (isOfService && (servers.contains(row.group(4)) || row.group(4).equals("<none>"))) {
                 streams.add(row.group(1));
             }

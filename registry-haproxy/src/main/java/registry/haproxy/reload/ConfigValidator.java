@@ -17,8 +17,7 @@ import registry.haproxy.render.Structure;
 
 /** Runs {@code haproxy -c} in the background, where it can take seconds. Thread-safe. */
 public final class ConfigValidator implements AutoCloseable {
-    private record Request(
-            ControllerConfig config, Structure structure, CompletableFuture<Validation> result) {}
+    private record Request(ControllerConfig config, Structure structure, CompletableFuture<Validation> result) {}
 
     private final Loop loop;
     private final Runnable onResult;

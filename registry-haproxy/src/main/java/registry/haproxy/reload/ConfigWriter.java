@@ -27,8 +27,8 @@ import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.Slot;
 
 /**
- * The only writer of {@code haproxy.cfg} and of the route maps and state files that it refers to.
- * It writes in the background, so that a slow disk does not delay server changes. Thread-safe.
+ * The only writer of {@code haproxy.cfg} and of the route maps and state files that it refers to. It writes in the
+ * background, so that a slow disk does not delay server changes. Thread-safe.
  */
 public final class ConfigWriter implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ConfigWriter.class);
@@ -40,8 +40,8 @@ public final class ConfigWriter implements AutoCloseable {
     private static final long MAX_INTERVAL_NANOS = Duration.ofMillis(500).toNanos();
 
     /**
-     * The number of state files to keep. Older files are kept because a reload in progress may have
-     * read a configuration that still refers to one of them.
+     * The number of state files to keep. Older files are kept because a reload in progress may have read a
+     * configuration that still refers to one of them.
      */
     private static final int MAX_STATE_FILES = 64;
 
@@ -50,8 +50,8 @@ public final class ConfigWriter implements AutoCloseable {
      *
      * @param running the structure that HAProxy was last seen running, or null if it is not known
      * @param checkStates the last known servers, by backend
-     * @param loadedVersion the version that HAProxy is running or last had on disk. Only a file
-     *     with this version is worth a backup.
+     * @param loadedVersion the version that HAProxy is running or last had on disk. Only a file with this version is
+     *     worth a backup.
      */
     public record Contents(
             Structure structure,
@@ -67,7 +67,10 @@ public final class ConfigWriter implements AutoCloseable {
      * @param layout the servers in that file, or null if they are unknown or being replaced
      * @param failure why the last write failed, or null if it succeeded
      */
-    public record Written(long version, @Nullable SlotLayout layout, @Nullable String failure) {}
+    public record Written(
+            long version,
+            @Nullable SlotLayout layout,
+            @Nullable String failure) {}
 
     private final ConfigFile file;
     private final Path structureFile;
@@ -94,9 +97,7 @@ public final class ConfigWriter implements AutoCloseable {
         loop.start();
     }
 
-    /**
-     * Returns the structure that an earlier process left in {@code haproxy.cfg}, if it is known.
-     */
+    /** Returns the structure that an earlier process left in {@code haproxy.cfg}, if it is known. */
     public @Nullable Structure readStructure() {
         Structure structure = StoredJson.read(structureFile, Structure.class);
         return structure != null && structure.version() == written.version() ? structure : null;
@@ -137,12 +138,7 @@ public final class ConfigWriter implements AutoCloseable {
         }
         try {
             if (update()) {
-                nextWriteAt =
-                        now
-                                + Math.clamp(
-                                        5 * (clock.nanos() - now),
-                                        MIN_INTERVAL_NANOS,
-                                        MAX_INTERVAL_NANOS);
+                nextWriteAt = now + Math.clamp(5 * (clock.nanos() - now), MIN_INTERVAL_NANOS, MAX_INTERVAL_NANOS);
             }
             return Loop.UNTIL_WOKEN;
         } catch (IOException e) {
@@ -174,14 +170,9 @@ public final class ConfigWriter implements AutoCloseable {
         SlotLayout layout = contents.layout();
         Path state = structure.stateFile(layout);
         boolean isNew = !Files.exists(state);
+        AtomicFile.write(state, ServerStates.forReload(structure, layout, contents.checkStates()), file.path());
         AtomicFile.write(
-                state,
-                ServerStates.forReload(structure, layout, contents.checkStates()),
-                file.path());
-        AtomicFile.write(
-                Path.of(state + Structure.START_SUFFIX),
-                ServerStates.forStart(structure, layout),
-                file.path());
+                Path.of(state + Structure.START_SUFFIX), ServerStates.forStart(structure, layout), file.path());
         Structure running = contents.running();
         boolean isReloadPending = running != null && running.version() != structure.version();
         if (running != null && isReloadPending && !running.equals(storedRunning)) {
@@ -190,8 +181,7 @@ public final class ConfigWriter implements AutoCloseable {
         }
         structure.routes().save(file.path());
         long previous = written.version();
-        if (previous != structure.version()
-                && (previous == 0 || previous == contents.loadedVersion())) {
+        if (previous != structure.version() && (previous == 0 || previous == contents.loadedVersion())) {
             file.backUp();
         }
         file.write(structure.render(layout, state));
@@ -209,17 +199,14 @@ public final class ConfigWriter implements AutoCloseable {
     }
 
     private static void deleteOldStateFiles(Structure structure, Path newest) throws IOException {
-        Pattern names =
-                Pattern.compile(
-                        Pattern.quote(structure.stateFile()) + "\\.[0-9a-f]{12}(\\.start)?");
+        Pattern names = Pattern.compile(Pattern.quote(structure.stateFile()) + "\\.[0-9a-f]{12}(\\.start)?");
         List<Path> old;
         try (Stream<Path> files = Files.list(Objects.requireNonNull(newest.getParent()))) {
-            old =
-                    files.filter(file -> names.matcher(file.toString()).matches())
-                            .filter(file -> !file.toString().startsWith(newest.toString()))
-                            .sorted(Comparator.comparingLong(file -> -file.toFile().lastModified()))
-                            .skip(MAX_STATE_FILES - 2)
-                            .toList();
+            old = files.filter(file -> names.matcher(file.toString()).matches())
+                    .filter(file -> !file.toString().startsWith(newest.toString()))
+                    .sorted(Comparator.comparingLong(file -> -file.toFile().lastModified()))
+                    .skip(MAX_STATE_FILES - 2)
+                    .toList();
         }
         for (Path file : old) {
             Files.deleteIfExists(file);
@@ -238,8 +225,7 @@ public final class ConfigWriter implements AutoCloseable {
         try {
             update();
         } catch (IOException e) {
-            log.warn(
-                    "failed to write HAProxy configuration: error=\"{}\"", DurableFiles.explain(e));
+            log.warn("failed to write HAProxy configuration: error=\"{}\"", DurableFiles.explain(e));
         }
     }
 }

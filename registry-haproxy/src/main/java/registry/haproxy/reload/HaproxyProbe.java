@@ -27,8 +27,8 @@ public final class HaproxyProbe {
     private static final Logger log = LoggerFactory.getLogger(HaproxyProbe.class);
 
     /**
-     * The timeout of the queries in every pass. The master does not respond while it loads a
-     * configuration, and that must not delay server changes.
+     * The timeout of the queries in every pass. The master does not respond while it loads a configuration, and that
+     * must not delay server changes.
      */
     private static final Duration PROBE_TIMEOUT = Duration.ofMillis(200);
 
@@ -67,10 +67,7 @@ public final class HaproxyProbe {
      * @param process the supervisor, or null if the controller does not start HAProxy
      */
     public HaproxyProbe(
-            HaproxyConfig config,
-            RuntimeApi api,
-            @Nullable Path masterSocket,
-            @Nullable HaproxyProcess process) {
+            HaproxyConfig config, RuntimeApi api, @Nullable Path masterSocket, @Nullable HaproxyProcess process) {
         this.config = config;
         this.api = api;
         this.masterSocket = masterSocket;
@@ -126,10 +123,9 @@ public final class HaproxyProbe {
         if (workerSilentSince == null || (process != null && !process.hasRun())) {
             workerSilentSince = now;
         }
-        worker =
-                connection.session() == null
-                        ? null
-                        : correction.apply(Worker.read(connection.session(), controllerConfig));
+        worker = connection.session() == null
+                ? null
+                : correction.apply(Worker.read(connection.session(), controllerConfig));
         if (worker != null) {
             lastSeen = worker;
             version = worker.haproxyVersion();
@@ -150,14 +146,12 @@ public final class HaproxyProbe {
             masterSilentSince = now;
         }
         // An HAProxy with the user's file may be running without a socket that reveals it.
-        boolean isTakeover =
-                lastSeen != null
-                        ? lastSeen.version() == 0
-                        : process == null
-                                && written.version() == 0
-                                && Files.exists(config.installation().config());
-        return new Observation(
-                worker, previous, isTakeover, master != null, processes, written, validation);
+        boolean isTakeover = lastSeen != null
+                ? lastSeen.version() == 0
+                : process == null
+                        && written.version() == 0
+                        && Files.exists(config.installation().config());
+        return new Observation(worker, previous, isTakeover, master != null, processes, written, validation);
     }
 
     /** Returns why HAProxy counts as down, or null if it does not. */

@@ -27,24 +27,23 @@ import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.Worker;
 
 /**
- * Closes connections in old workers, which are the HAProxy workers that earlier reloads have
- * replaced. An old worker runs no health checks and rejects server commands. This class therefore
- * closes an old worker's connections one by one, at the time when the current worker would close
- * them. The connections of a removed service are closed after its {@code drain} time.
+ * Closes connections in old workers, which are the HAProxy workers that earlier reloads have replaced. An old worker
+ * runs no health checks and rejects server commands. This class therefore closes an old worker's connections one by
+ * one, at the time when the current worker would close them. The connections of a removed service are closed after its
+ * {@code drain} time.
  *
- * <p>HAProxy 2.6 may drop a worker's connections if that worker is queried while it exits. Old
- * workers are therefore queried in only two cases: once at startup, to learn which instances they
- * use, and when connections to an instance must be closed. Only {@link #save} is thread-safe.
+ * <p>HAProxy 2.6 may drop a worker's connections if that worker is queried while it exits. Old workers are therefore
+ * queried in only two cases: once at startup, to learn which instances they use, and when connections to an instance
+ * must be closed. Only {@link #save} is thread-safe.
  */
 public final class OldWorkers {
     private static final Logger log = LoggerFactory.getLogger(OldWorkers.class);
 
     /**
-     * Matches a row of {@code show sess} whose session has been assigned a server. The groups are
-     * the session ID, the backend name and the server name.
+     * Matches a row of {@code show sess} whose session has been assigned a server. The groups are the session ID, the
+     * backend name and the server name.
      */
-    private static final Pattern SESSION =
-            Pattern.compile("(?m)^(0x[0-9a-f]+): .* be=(\\S+) srv=([^<\\s]\\S*) ");
+    private static final Pattern SESSION = Pattern.compile("(?m)^(0x[0-9a-f]+): .* be=(\\S+) srv=([^<\\s]\\S*) ");
 
     private record Server(String backend, Endpoint endpoint) {}
 
@@ -54,14 +53,14 @@ public final class OldWorkers {
         Duration drain = Duration.ZERO;
 
         /**
-         * The time at which the instance was taken out of service in the current worker; null while
-         * it is in service.
+         * The time at which the instance was taken out of service in the current worker; null while it is in service.
          */
-        @Nullable Long leftAt;
+        @Nullable
+        Long leftAt;
 
         /**
-         * The PID of the current worker at the time when the old workers' connections to the
-         * tracked instance were last closed. It is 0 until the connections are closed.
+         * The PID of the current worker at the time when the old workers' connections to the tracked instance were last
+         * closed. It is 0 until the connections are closed.
          */
         long closedWorkerPid;
     }
@@ -76,9 +75,7 @@ public final class OldWorkers {
 
     public OldWorkers(Path dataDir) {
         this.file = dataDir.resolve("drain-times.json");
-        this.drainTimes =
-                Objects.requireNonNullElse(
-                        StoredJson.read(file, DrainTimes.class), new DrainTimes(Map.of()));
+        this.drainTimes = Objects.requireNonNullElse(StoredJson.read(file, DrainTimes.class), new DrainTimes(Map.of()));
     }
 
     public void save() throws IOException {
@@ -86,27 +83,21 @@ public final class OldWorkers {
     }
 
     /**
-     * Closes the remaining connections from old workers to instances that have finished draining or
-     * have failed. If an old worker does not respond, the next call tries again.
+     * Closes the remaining connections from old workers to instances that have finished draining or have failed. If an
+     * old worker does not respond, the next call tries again.
      *
      * @param running the structure that {@code worker} is running
      */
     public void closeDueConnections(
-            MasterCli master,
-            Processes processes,
-            Worker worker,
-            Structure running,
-            List<View> services,
-            long now) {
+            MasterCli master, Processes processes, Worker worker, Structure running, List<View> services, long now) {
         Map<String, Duration> drains = new HashMap<>(drainTimes.backends());
         running.backends()
-                .forEach((key, backend) -> drains.put(key, backend.service().retention().drain()));
+                .forEach((key, backend) ->
+                        drains.put(key, backend.service().retention().drain()));
         Map<Server, Slot> slots = track(worker.servers(), drains);
         Set<Server> expired = new HashSet<>();
-        services.forEach(view ->
-                view.expired()
-                        .forEach(endpoint ->
-                                expired.add(new Server(view.service().key(), endpoint))));
+        services.forEach(view -> view.expired()
+                .forEach(endpoint -> expired.add(new Server(view.service().key(), endpoint))));
         List<Long> oldPids = processes.oldExcept(worker.pid());
         try {
             if (!hasReadOldWorkers) {
@@ -118,8 +109,7 @@ public final class OldWorkers {
             Map<Server, Tracked> due = new HashMap<>();
             tracked.forEach((server, entry) -> {
                 Backend backend = running.backends().get(server.backend());
-                boolean closesNow =
-                        (backend != null && backend.closesWhenDown()) || expired.contains(server);
+                boolean closesNow = (backend != null && backend.closesWhenDown()) || expired.contains(server);
                 if (update(entry, slots.get(server), closesNow, worker.pid(), now)) {
                     due.put(server, entry);
                 }
@@ -133,22 +123,18 @@ public final class OldWorkers {
             return;
         }
         tracked.entrySet()
-                .removeIf(entry ->
-                        entry.getValue().closedWorkerPid != 0
-                                && !slots.containsKey(entry.getKey()));
+                .removeIf(entry -> entry.getValue().closedWorkerPid != 0 && !slots.containsKey(entry.getKey()));
         Map<String, Duration> remaining = new TreeMap<>();
         tracked.forEach((server, entry) -> remaining.put(server.backend(), entry.drain));
         drainTimes = new DrainTimes(remaining);
     }
 
     /**
-     * Updates an instance from its slot in the current worker, and returns whether its connections
-     * must be closed now.
+     * Updates an instance from its slot in the current worker, and returns whether its connections must be closed now.
      *
      * @param closesNow whether an instance that is not up loses its connections without draining
      */
-    private static boolean update(
-            Tracked entry, @Nullable Slot slot, boolean closesNow, long worker, long now) {
+    private static boolean update(Tracked entry, @Nullable Slot slot, boolean closesNow, long worker, long now) {
         if (slot != null && slot.isInService()) {
             entry.leftAt = null;
         } else if (entry.leftAt == null) {
@@ -161,21 +147,18 @@ public final class OldWorkers {
             return false;
         }
         // Each reload adds an old worker, which may still have connections to a removed instance.
-        return entry.closedWorkerPid == 0
-                || (entry.leftAt != null && entry.closedWorkerPid != worker);
+        return entry.closedWorkerPid == 0 || (entry.leftAt != null && entry.closedWorkerPid != worker);
     }
 
     /** Tracks the used slots of the backends that have a drain time, and returns those slots. */
-    private Map<Server, Slot> track(
-            Map<String, List<Slot>> backends, Map<String, Duration> drains) {
+    private Map<Server, Slot> track(Map<String, List<Slot>> backends, Map<String, Duration> drains) {
         Map<Server, Slot> found = new HashMap<>();
         backends.forEach((backend, slots) -> {
             Duration drain = drains.get(backend);
             for (Slot slot : slots) {
                 if (drain != null && !slot.isUnused()) {
                     var server = new Server(backend, slot.endpoint());
-                    found.merge(
-                            server, slot, (first, second) -> first.isInService() ? first : second);
+                    found.merge(server, slot, (first, second) -> first.isInService() ? first : second);
                     tracked.computeIfAbsent(server, _ -> new Tracked()).drain = drain;
                 }
             }
@@ -183,9 +166,7 @@ public final class OldWorkers {
         return found;
     }
 
-    /**
-     * Returns the servers of a worker by backend, or an empty map if the worker has already exited.
-     */
+    /** Returns the servers of a worker by backend, or an empty map if the worker has already exited. */
     private static Map<String, List<Slot>> servers(Session worker) throws IOException {
         String reply = worker.send("show servers state");
         return reply.startsWith("Can't find the target PID") ? Map.of() : Slot.parse(reply);
@@ -194,15 +175,15 @@ public final class OldWorkers {
     private static void close(Session worker, long pid, Set<Server> due) throws IOException {
         Set<String> names = new HashSet<>();
         servers(worker)
-                .forEach((backend, slots) ->
-                        slots.stream()
-                                .filter(slot -> due.contains(new Server(backend, slot.endpoint())))
-                                .forEach(slot -> names.add(backend + "/" + slot.name())));
+                .forEach((backend, slots) -> slots.stream()
+                        .filter(slot -> due.contains(new Server(backend, slot.endpoint())))
+                        .forEach(slot -> names.add(backend + "/" + slot.name())));
         if (names.isEmpty()) {
             return;
         }
         log.info("closing connections in old worker: pid={} servers={}", pid, names);
-        for (MatchResult session : SESSION.matcher(worker.send("show sess")).results().toList()) {
+        for (MatchResult session :
+                SESSION.matcher(worker.send("show sess")).results().toList()) {
             if (names.contains(session.group(2) + "/" + session.group(3))) {
                 worker.send("shutdown session " + session.group(1));
             }

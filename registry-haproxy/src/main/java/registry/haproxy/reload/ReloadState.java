@@ -14,22 +14,20 @@ import registry.haproxy.runtime.MasterCli.Processes;
 import registry.haproxy.runtime.Worker;
 
 /**
- * The state machine that brings a new {@link Structure} into HAProxy. HAProxy loses reload requests
- * that arrive close together, so only one reload runs at a time, including any that an operator
- * started.
+ * The state machine that brings a new {@link Structure} into HAProxy. HAProxy loses reload requests that arrive close
+ * together, so only one reload runs at a time, including any that an operator started.
  *
  * <ol>
  *   <li>Validate the structure with {@code haproxy -c}.
- *   <li>When the last reload is two seconds old and no stick table entries would be lost, put the
- *       structure on disk, and then request a reload.
- *   <li>Wait until the new worker reports the new version and the master lists that worker. If the
- *       request appears to be lost, send it again, up to three attempts in total.
+ *   <li>When the last reload is two seconds old and no stick table entries would be lost, put the structure on disk,
+ *       and then request a reload.
+ *   <li>Wait until the new worker reports the new version and the master lists that worker. If the request appears to
+ *       be lost, send it again, up to three attempts in total.
  * </ol>
  *
- * <p>A structure that is invalid or never takes effect is retried after 30 seconds. If HAProxy
- * fails to load a valid one, the running structure returns to disk, and reloads are retried with
- * exponential backoff. This class only chooses the structure of {@code haproxy.cfg}. {@code
- * Planner} fills it with the current servers in every state.
+ * <p>A structure that is invalid or never takes effect is retried after 30 seconds. If HAProxy fails to load a valid
+ * one, the running structure returns to disk, and reloads are retried with exponential backoff. This class only chooses
+ * the structure of {@code haproxy.cfg}. {@code Planner} fills it with the current servers in every state.
  *
  * <p>Instances are immutable and perform no I/O. Each transition modifies a private copy.
  */
@@ -60,14 +58,13 @@ public final class ReloadState {
     private record Validated(long version) implements Phase {}
 
     /** A reload that was requested but is not yet confirmed. */
-    private record Loading(long version, int failedBefore, long sentAt, int attempts)
-            implements Phase {}
+    private record Loading(long version, int failedBefore, long sentAt, int attempts) implements Phase {}
 
     /**
      * A structure that is not retried before {@code retryAt}.
      *
-     * @param version the rejected version, or 0 for all versions. A failed load rejects all,
-     *     because its cause, such as a port in use, would affect the others too.
+     * @param version the rejected version, or 0 for all versions. A failed load rejects all, because its cause, such as
+     *     a port in use, would affect the others too.
      */
     public record Rejection(long version, String reason, Duration retryDelay, long retryAt) {}
 
@@ -176,12 +173,7 @@ public final class ReloadState {
     public ReloadState explained(String cause) {
         ReloadState next = copy();
         Rejection last = Objects.requireNonNull(rejection);
-        next.rejection =
-                new Rejection(
-                        last.version(),
-                        last.reason() + ": " + cause,
-                        last.retryDelay(),
-                        last.retryAt());
+        next.rejection = new Rejection(last.version(), last.reason() + ": " + cause, last.retryDelay(), last.retryAt());
         return next;
     }
 
@@ -205,8 +197,8 @@ public final class ReloadState {
     }
 
     /**
-     * Returns the version to give a structure. It avoids a reload, unless one is forced or there
-     * are {@link HeldSelectors}.
+     * Returns the version to give a structure. It avoids a reload, unless one is forced or there are
+     * {@link HeldSelectors}.
      */
     private long versionOf(Structure wanted, Observation seen) {
         Set<Long> obsolete = new HashSet<>(Set.of(obsoleteVersion));
@@ -217,10 +209,7 @@ public final class ReloadState {
                 return version;
             }
         }
-        long version =
-                Structure.isSame(obsoleteVersion, wanted.version())
-                        ? obsoleteVersion
-                        : wanted.version();
+        long version = Structure.isSame(obsoleteVersion, wanted.version()) ? obsoleteVersion : wanted.version();
         while (obsolete.contains(version)) {
             version = wanted.version() | ((version + 1) & 0xff);
         }
@@ -239,19 +228,16 @@ public final class ReloadState {
         if (worker.version() != obsoleteVersion) {
             obsoleteVersion = 0;
         }
-        running =
-                Stream.of(target, onDisk, running)
-                        .filter(known -> known != null && known.version() == worker.version())
-                        .findFirst()
-                        .orElse(null);
+        running = Stream.of(target, onDisk, running)
+                .filter(known -> known != null && known.version() == worker.version())
+                .findFirst()
+                .orElse(null);
     }
 
     private void approach(Structure wanted, Observation seen, long now) {
         long version = wanted.version();
         Worker worker = seen.worker();
-        if (worker == null
-                ? onDisk != null && onDisk.version() == version
-                : worker.version() == version) {
+        if (worker == null ? onDisk != null && onDisk.version() == version : worker.version() == version) {
             onDisk = wanted;
             rejection = null;
             phase = new Idle();
@@ -323,32 +309,28 @@ public final class ReloadState {
             phase = new Loading(load.version(), load.failedBefore(), now, load.attempts() + 1);
             action = Action.RELOAD;
         } else {
-            String reason =
-                    "HAProxy did not load %s after repeated reload requests; check that the "
-                            + "master responds on haproxy.master_socket and that HAProxy is "
-                            + "started with -f for this file. In a container, mount the file's "
-                            + "directory instead of the file itself";
+            String reason = "HAProxy did not load %s after repeated reload requests; check that the "
+                    + "master responds on haproxy.master_socket and that HAProxy is "
+                    + "started with -f for this file. In a container, mount the file's "
+                    + "directory instead of the file itself";
             reject(load.version(), reason.formatted(file), MIN_RETRY_DELAY, now);
         }
     }
 
     /**
-     * Returns whether the reload failed. Normally a failure increases the master's failure count,
-     * but HAProxy 3.2 does not increase it for consecutive failures. The reload therefore also
-     * counts as failed if the count is nonzero and the master still lists no current worker two
-     * seconds after the request.
+     * Returns whether the reload failed. Normally a failure increases the master's failure count, but HAProxy 3.2 does
+     * not increase it for consecutive failures. The reload therefore also counts as failed if the count is nonzero and
+     * the master still lists no current worker two seconds after the request.
      */
     private static boolean hasFailed(Processes processes, Loading load, long age) {
         return processes.failed() > load.failedBefore()
-                || (processes.failed() > 0
-                        && processes.workers().isEmpty()
-                        && age >= RELOAD_TIMEOUT.toNanos());
+                || (processes.failed() > 0 && processes.workers().isEmpty() && age >= RELOAD_TIMEOUT.toNanos());
     }
 
     /**
-     * Returns the retry delay after a failed load. The delay is long because a retry is disruptive
-     * if another process is using one of the configured ports. HAProxy then spends two seconds
-     * trying to bind that port, and accepts no connections on its other ports during that time.
+     * Returns the retry delay after a failed load. The delay is long because a retry is disruptive if another process
+     * is using one of the configured ports. HAProxy then spends two seconds trying to bind that port, and accepts no
+     * connections on its other ports during that time.
      */
     private Duration nextBackoffDelay() {
         if (rejection == null || rejection.version() != 0) {

@@ -19,15 +19,13 @@ import registry.haproxy.config.ControllerConfig.HttpCheck;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
- * HAProxy's health check for one backend. Each setting is taken from the first of these sources
- * that defines it: the service's {@code check} key, the user's own HAProxy directives, and the
- * defaults in this class. As an exception, no HTTP check is added to a backend that defines its own
- * check in the template.
+ * HAProxy's health check for one backend. Each setting is taken from the first of these sources that defines it: the
+ * service's {@code check} key, the user's own HAProxy directives, and the defaults in this class. As an exception, no
+ * HTTP check is added to a backend that defines its own check in the template.
  *
- * <p>The defaults tolerate a slow instance but remove a dead one quickly. An instance is marked as
- * down after five failed checks. If the instance refuses connections, this takes less than a
- * second. If its checks time out after 2 s each, this takes about 10 s, as it does with HAProxy's
- * own defaults.
+ * <p>The defaults tolerate a slow instance but remove a dead one quickly. An instance is marked as down after five
+ * failed checks. If the instance refuses connections, this takes less than a second. If its checks time out after 2 s
+ * each, this takes about 10 s, as it does with HAProxy's own defaults.
  *
  * @param directives lines to add to the backend section
  * @param serverOptions options to add to each server, each preceded by a space
@@ -51,25 +49,21 @@ public record CheckPolicy(
     private static final int FALL = 5;
 
     /**
-     * The default {@code rise}, which is the number of successful checks after which a server is
-     * marked as up. This value is also the minimum {@code rise} for servers that use {@code
-     * slowstart}. With {@code rise 1}, HAProxy would end a server's slow start early when it loads
-     * the server state file.
+     * The default {@code rise}, which is the number of successful checks after which a server is marked as up. This
+     * value is also the minimum {@code rise} for servers that use {@code slowstart}. With {@code rise 1}, HAProxy would
+     * end a server's slow start early when it loads the server state file.
      */
     private static final int RISE = 2;
 
     private static final Duration HAPROXY_DEFAULT_INTERVAL = Duration.ofSeconds(2);
 
-    /**
-     * The condition under which a server starts to receive traffic after it is added or leaves
-     * maintenance.
-     */
+    /** The condition under which a server starts to receive traffic after it is added or leaves maintenance. */
     public enum Admission {
         IMMEDIATE,
         AFTER_CHECK,
         /**
-         * The server receives traffic after its check passes. If it is the only usable server in
-         * the backend, it receives traffic immediately.
+         * The server receives traffic after its check passes. If it is the only usable server in the backend, it
+         * receives traffic immediately.
          */
         AFTER_CHECK_UNLESS_ALONE;
 
@@ -82,12 +76,13 @@ public record CheckPolicy(
      * Returns the health check policy for a service.
      *
      * @param section the service's backend section, before the lines of this policy are added
-     * @param isGenerated true if the controller generates the section, or false if the user wrote
-     *     it in the template with a {@code @servers} directive
+     * @param isGenerated true if the controller generates the section, or false if the user wrote it in the template
+     *     with a {@code @servers} directive
      */
     static CheckPolicy of(ServiceConfig service, BackendSection section, boolean isGenerated) {
         CheckConfig check = service.check();
-        String userOptions = section.defaultServerOptions() + " " + service.servers().options();
+        String userOptions =
+                section.defaultServerOptions() + " " + service.servers().options();
         if (check.type() == CheckType.NONE) {
             boolean isChecked = hasOption(userOptions, "(agent-)?check");
             return new CheckPolicy(List.of(), "", isChecked, false, Admission.IMMEDIATE);
@@ -97,20 +92,19 @@ public record CheckPolicy(
             HttpCheck http = check.http();
             String host = Objects.requireNonNullElse(http.host(), service.key());
             directives.add("option httpchk");
-            directives.add(
-                    "http-check send meth %s uri '%s' ver HTTP/1.1 hdr Host %s"
-                            .formatted(http.method(), http.path(), host));
+            directives.add("http-check send meth %s uri '%s' ver HTTP/1.1 hdr Host %s"
+                    .formatted(http.method(), http.path(), host));
             directives.add("http-check expect status " + http.expect());
         }
-        boolean isProtocolCheck = check.type() == CheckType.HTTP || !section.checkLines().isEmpty();
+        boolean isProtocolCheck =
+                check.type() == CheckType.HTTP || !section.checkLines().isEmpty();
         Duration timeout = check.timing().timeout();
         if (timeout == null && isProtocolCheck && !section.has("timeout check")) {
             // Without "timeout check", HAProxy uses the check interval as the timeout. Do the same,
             // but allow at least TIMEOUT.
-            Duration interval =
-                    Optional.ofNullable(check.timing().interval())
-                            .or(() -> interval("inter", userOptions))
-                            .orElse(TIMEOUT);
+            Duration interval = Optional.ofNullable(check.timing().interval())
+                    .or(() -> interval("inter", userOptions))
+                    .orElse(TIMEOUT);
             timeout = interval.compareTo(TIMEOUT) > 0 ? interval : TIMEOUT;
         }
         if (timeout != null) {
@@ -154,17 +148,14 @@ public record CheckPolicy(
         if (rise != null && hasOption(userOptions, "slowstart")) {
             rise = Math.max(rise, RISE);
         }
-        Duration effective =
-                Optional.ofNullable(timing.interval())
-                        .or(() -> interval("inter", userOptions))
-                        .orElse(interval);
+        Duration effective = Optional.ofNullable(timing.interval())
+                .or(() -> interval("inter", userOptions))
+                .orElse(interval);
         boolean isSlow = effective.compareTo(MAX_RECOVERY_INTERVAL) > 0;
         // The user's "inter" comes with HAProxy's "fall 3", for which FAST_INTERVAL would mark a
         // server as down after a very short failure.
         Duration fast = timing.fastInterval();
-        if (fast == null
-                && hasOption(userOptions, "inter")
-                && !hasOption(userOptions, "fastinter")) {
+        if (fast == null && hasOption(userOptions, "inter") && !hasOption(userOptions, "fastinter")) {
             fast = isSlow ? MAX_RECOVERY_INTERVAL : effective;
         }
         // "downinter" limits the wait for a check after HAProxy or an instance has restarted.
@@ -172,34 +163,28 @@ public record CheckPolicy(
         return " check"
                 + option("inter", timing.interval(), interval, userOptions)
                 + option("fastinter", fast, FAST_INTERVAL, userOptions)
-                + (setsDownInterval
-                        ? " downinter " + ConfigLines.millis(MAX_RECOVERY_INTERVAL)
-                        : "")
+                + (setsDownInterval ? " downinter " + ConfigLines.millis(MAX_RECOVERY_INTERVAL) : "")
                 + option("fall", timing.fall(), FALL, userOptions)
                 + option("rise", rise, RISE, userOptions);
     }
 
     /**
-     * Formats one server option, such as {@code fall 5}, with a leading space. The first rule that
-     * applies determines the result:
+     * Formats one server option, such as {@code fall 5}, with a leading space. The first rule that applies determines
+     * the result:
      *
      * <ol>
      *   <li>If {@code configured} is not null, the option has that value.
-     *   <li>If the user's server options set this option, or if they set {@code inter}, the result
-     *       is an empty string. HAProxy then uses the user's value or its own default.
+     *   <li>If the user's server options set this option, or if they set {@code inter}, the result is an empty string.
+     *       HAProxy then uses the user's value or its own default.
      *   <li>Otherwise, the option has the value {@code defaultValue}.
      * </ol>
      */
-    private static String option(
-            String name, @Nullable Object configured, Object defaultValue, String userOptions) {
+    private static String option(String name, @Nullable Object configured, Object defaultValue, String userOptions) {
         if (configured == null && hasOption(userOptions, "(inter|" + name + ")")) {
             return "";
         }
         Object value = Objects.requireNonNullElse(configured, defaultValue);
-        return " "
-                + name
-                + " "
-                + (value instanceof Duration time ? ConfigLines.millis(time) : value);
+        return " " + name + " " + (value instanceof Duration time ? ConfigLines.millis(time) : value);
     }
 
     static boolean hasOption(String options, String regex) {
@@ -209,11 +194,10 @@ public record CheckPolicy(
     /** Returns the longest time between two checks of a server with these options. */
     static Duration longestInterval(String options) {
         Duration regular = interval("inter", options).orElse(HAPROXY_DEFAULT_INTERVAL);
-        return Collections.max(
-                List.of(
-                        regular,
-                        interval("fastinter", options).orElse(regular),
-                        interval("downinter", options).orElse(regular)));
+        return Collections.max(List.of(
+                regular,
+                interval("fastinter", options).orElse(regular),
+                interval("downinter", options).orElse(regular)));
     }
 
     private static Optional<Duration> interval(String name, String options) {

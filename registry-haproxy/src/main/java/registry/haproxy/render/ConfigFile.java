@@ -36,8 +36,8 @@ import registry.haproxy.runtime.WorkerApi;
  *
  * <ul>
  *   <li>{@code .orig} is the user's file from before the controller first replaced it.
- *   <li>{@code .good} is the previous file, saved before each change that requires a reload. It is
- *       restored if the reload fails.
+ *   <li>{@code .good} is the previous file, saved before each change that requires a reload. It is restored if the
+ *       reload fails.
  *   <li>{@code .edited} is the last manually edited file that the controller overwrote.
  * </ul>
  *
@@ -47,8 +47,7 @@ public final class ConfigFile {
     private static final Logger log = LoggerFactory.getLogger(ConfigFile.class);
     private static final Duration VALIDATION_TIMEOUT = Duration.ofSeconds(20);
     private static final int MAX_OUTPUT_BYTES = 1 << 20;
-    private static final Pattern PREFIX =
-            Pattern.compile("\\[[A-Z]+] .*?\\(\\d+\\) : (config : )?(parsing )?");
+    private static final Pattern PREFIX = Pattern.compile("\\[[A-Z]+] .*?\\(\\d+\\) : (config : )?(parsing )?");
     private static final Pattern VERSION = Pattern.compile("set-var proc\\.cfgver int\\((\\d+)\\)");
 
     private final HaproxyConfig haproxy;
@@ -77,9 +76,7 @@ public final class ConfigFile {
     /** Returns the contents of the file, or an empty string if it does not exist. */
     String text() throws IOException {
         // Decode leniently, because a file that the user wrote might not be valid UTF-8.
-        return Files.exists(path)
-                ? new String(Files.readAllBytes(path), StandardCharsets.UTF_8)
-                : "";
+        return Files.exists(path) ? new String(Files.readAllBytes(path), StandardCharsets.UTF_8) : "";
     }
 
     private void copyTo(Path copy) throws IOException {
@@ -105,16 +102,14 @@ public final class ConfigFile {
     }
 
     /**
-     * Validates a structure with {@code haproxy -c}, from a temporary file beside {@code
-     * haproxy.cfg}. Returns the error, or null if it is valid or HAProxy cannot be run.
+     * Validates a structure with {@code haproxy -c}, from a temporary file beside {@code haproxy.cfg}. Returns the
+     * error, or null if it is valid or HAProxy cannot be run.
      */
     public @Nullable String validate(Structure structure, Path dataDir) throws IOException {
         return validate(structure, dataDir, _ -> withSuffix(".check"));
     }
 
-    /**
-     * Validates a configuration like {@link #validate}, but writes only to a temporary directory.
-     */
+    /** Validates a configuration like {@link #validate}, but writes only to a temporary directory. */
     public static @Nullable String validationError(ControllerConfig config) throws IOException {
         return new ConfigFile(config.haproxy())
                 .validate(
@@ -123,8 +118,8 @@ public final class ConfigFile {
                         directory -> directory.resolve("haproxy.cfg"));
     }
 
-    private @Nullable String validate(
-            Structure structure, Path dataDir, UnaryOperator<Path> candidate) throws IOException {
+    private @Nullable String validate(Structure structure, Path dataDir, UnaryOperator<Path> candidate)
+            throws IOException {
         Path directory = Files.createTempDirectory("registry-haproxy");
         try {
             for (String map : structure.routes().files().keySet()) {
@@ -135,9 +130,7 @@ public final class ConfigFile {
             Files.writeString(Path.of(state + Structure.START_SUFFIX), ServerStates.HEADER);
             // This also covers the literal paths of route maps in a template.
             String text =
-                    structure
-                            .render(SlotLayout.EMPTY, state)
-                            .replace(dataDir + "/routes-", directory + "/routes-");
+                    structure.render(SlotLayout.EMPTY, state).replace(dataDir + "/routes-", directory + "/routes-");
             return validate(text, candidate.apply(directory));
         } finally {
             DurableFiles.deleteTree(directory);
@@ -149,18 +142,17 @@ public final class ConfigFile {
      *
      * @param candidate the path of the temporary file, which is deleted afterward
      * @return the error, or null if the configuration is valid or HAProxy cannot be run
-     * @throws IOException if the file cannot be written, or an earlier validation could not be
-     *     killed
+     * @throws IOException if the file cannot be written, or an earlier validation could not be killed
      */
-    @Nullable String validate(String text, Path candidate) throws IOException {
+    @Nullable
+    String validate(String text, Path candidate) throws IOException {
         AtomicFile.write(candidate, text, path);
         try {
             var tail = new OutputTail(MAX_OUTPUT_BYTES);
             OptionalInt exit;
             try {
-                ProcessBuilder command =
-                        new ProcessBuilder(command(candidate))
-                                .redirectInput(Path.of("/dev/null").toFile());
+                ProcessBuilder command = new ProcessBuilder(command(candidate))
+                        .redirectInput(Path.of("/dev/null").toFile());
                 addVariables(command.environment());
                 List<String> key = List.of(haproxy.installation().binary(), "-c");
                 exit = Subprocesses.run(key, command, validationTimeout, tail);
@@ -181,18 +173,13 @@ public final class ConfigFile {
             List<String> lines = text.lines().toList();
             if (exit.getAsInt() == 0) {
                 messages("[WARNING]", output, candidate, lines)
-                        .forEach(warning ->
-                                log.warn("haproxy -c reported a warning: warning=\"{}\"", warning));
+                        .forEach(warning -> log.warn("haproxy -c reported a warning: warning=\"{}\"", warning));
                 return null;
             }
             return HaproxyVersion.ofBinary(haproxy.installation().binary())
                     .filter(version -> version.compareTo(HaproxyVersion.MIN_SUPPORTED) < 0)
-                    .map(version ->
-                            "%s is HAProxy %s, but %s or later is required"
-                                    .formatted(
-                                            haproxy.installation().binary(),
-                                            version,
-                                            HaproxyVersion.MIN_SUPPORTED))
+                    .map(version -> "%s is HAProxy %s, but %s or later is required"
+                            .formatted(haproxy.installation().binary(), version, HaproxyVersion.MIN_SUPPORTED))
                     .orElseGet(() -> "haproxy -c: " + alerts(output, candidate, lines));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -208,24 +195,21 @@ public final class ConfigFile {
         try {
             for (Path file : new ConfigFile(haproxy).configFiles()) {
                 if (!file.equals(haproxy.installation().config()) && Files.exists(file)) {
-                    text.append(Files.readString(file, StandardCharsets.ISO_8859_1)).append('\n');
+                    text.append(Files.readString(file, StandardCharsets.ISO_8859_1))
+                            .append('\n');
                 }
             }
         } catch (IOException e) {
-            log.warn(
-                    "failed to read the configuration files in haproxy.files: error=\"{}\"",
-                    DurableFiles.explain(e));
+            log.warn("failed to read the configuration files in haproxy.files: error=\"{}\"", DurableFiles.explain(e));
         }
         return text.toString();
     }
 
     /**
-     * Returns the validation command. It includes all files that HAProxy loads, because they can
-     * refer to each other.
+     * Returns the validation command. It includes all files that HAProxy loads, because they can refer to each other.
      */
     private List<String> command(Path candidate) throws IOException {
-        List<String> command =
-                new ArrayList<>(List.of(haproxy.installation().binary(), "-W", "-c"));
+        List<String> command = new ArrayList<>(List.of(haproxy.installation().binary(), "-W", "-c"));
         for (Path file : configFiles()) {
             command.addAll(List.of("-f", (file.equals(path) ? candidate : file).toString()));
         }
@@ -252,12 +236,12 @@ public final class ConfigFile {
     }
 
     private static String alerts(String output, Path candidate, List<String> text) {
-        List<String> alerts = messages("[ALERT]", output, candidate, text).limit(3).toList();
+        List<String> alerts =
+                messages("[ALERT]", output, candidate, text).limit(3).toList();
         return String.join("; ", alerts.isEmpty() ? output.lines().limit(3).toList() : alerts);
     }
 
-    private static Stream<String> messages(
-            String level, String output, Path candidate, List<String> text) {
+    private static Stream<String> messages(String level, String output, Path candidate, List<String> text) {
         return output.lines()
                 .filter(line -> line.startsWith(level))
                 // Skip summary lines such as "Fatal errors found in configuration". Also skip
@@ -268,13 +252,13 @@ public final class ConfigFile {
     }
 
     /**
-     * Adds the environment variables of the running HAProxy, except those that start with {@code
-     * HAPROXY_}. The configuration may use variables that are set only in HAProxy's systemd unit.
+     * Adds the environment variables of the running HAProxy, except those that start with {@code HAPROXY_}. The
+     * configuration may use variables that are set only in HAProxy's systemd unit.
      */
     private void addVariables(Map<String, String> environment) {
-        try (var session =
-                WorkerApi.of(haproxy.installation().socket(), haproxy.installation().masterSocket())
-                        .connect()) {
+        try (var session = WorkerApi.of(
+                        haproxy.installation().socket(), haproxy.installation().masterSocket())
+                .connect()) {
             session.send("show env")
                     .lines()
                     .filter(line -> line.matches("(?!HAPROXY_)\\w+=.*"))
@@ -286,9 +270,8 @@ public final class ConfigFile {
     }
 
     /**
-     * Rewrites an HAProxy message so that it quotes the offending line instead of giving a file
-     * name and line number. The location would be useless, because {@code candidate} is deleted
-     * after validation.
+     * Rewrites an HAProxy message so that it quotes the offending line instead of giving a file name and line number.
+     * The location would be useless, because {@code candidate} is deleted after validation.
      */
     private static String explain(String alert, Path candidate, List<String> text) {
         String message = PREFIX.matcher(alert).replaceFirst("");
@@ -301,10 +284,7 @@ public final class ConfigFile {
         return LogSanitizer.quoted(text.get(number - 1).strip()) + message.substring(end + 1);
     }
 
-    /**
-     * Backs up the current file. Call this before replacing it with a file that HAProxy has not
-     * loaded yet.
-     */
+    /** Backs up the current file. Call this before replacing it with a file that HAProxy has not loaded yet. */
     public void backUp() throws IOException {
         String current = text();
         if (current.isEmpty()) {

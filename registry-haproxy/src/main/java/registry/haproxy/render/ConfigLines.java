@@ -10,9 +10,9 @@ import registry.haproxy.config.LogSanitizer;
 /** A builder for the generated parts of {@code haproxy.cfg}. */
 final class ConfigLines {
     /** The directives that HAProxy evaluates with or after the {@code http-request} rules. */
-    private static final Predicate<String> IS_LATE_RULE =
-            Pattern.compile("\\s*(http-request|redirect|use_backend|use-server)\\s.*")
-                    .asMatchPredicate();
+    private static final Predicate<String> IS_LATE_RULE = Pattern.compile(
+                    "\\s*(http-request|redirect|use_backend|use-server)\\s.*")
+            .asMatchPredicate();
 
     private final StringBuilder out = new StringBuilder();
 
@@ -23,8 +23,7 @@ final class ConfigLines {
     void add(String line) {
         if (line.chars().anyMatch(c -> c < ' ' || c == 127)) {
             throw new IllegalStateException(
-                    "generated configuration line contains a control character: "
-                            + LogSanitizer.quoted(line));
+                    "generated configuration line contains a control character: " + LogSanitizer.quoted(line));
         }
         addVerbatim("    " + line + "\n");
     }
@@ -34,8 +33,8 @@ final class ConfigLines {
     }
 
     /**
-     * Adds the user's lines with generated {@code http-request} rules ahead of the user's own. The
-     * rules do not simply go first, because HAProxy warns about rule sets that are out of order.
+     * Adds the user's lines with generated {@code http-request} rules ahead of the user's own. The rules do not simply
+     * go first, because HAProxy warns about rule sets that are out of order.
      */
     void addWithRules(List<String> userLines, List<String> rules) {
         userLines.stream().takeWhile(IS_LATE_RULE.negate()).forEach(this::add);

@@ -29,16 +29,16 @@ import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.Slot;
 
 /**
- * The generator of the {@link Structure} of {@code haproxy.cfg} from the configuration and its
- * template. Not thread-safe.
+ * The generator of the {@link Structure} of {@code haproxy.cfg} from the configuration and its template. Not
+ * thread-safe.
  */
 public final class ConfigRenderer {
     /** The text at the start of every generated HAProxy configuration file. */
     static final String HEADER_PREFIX = "# Written by registry-haproxy";
 
     /**
-     * The configured weight of a server that has an HAProxy {@code agent-check}. A weight that the
-     * check reports as a percentage is relative to this value.
+     * The configured weight of a server that has an HAProxy {@code agent-check}. A weight that the check reports as a
+     * percentage is relative to this value.
      */
     static final int AGENT_WEIGHT = 100;
 
@@ -76,8 +76,8 @@ public final class ConfigRenderer {
     private @Nullable Structure cached;
 
     /**
-     * Creates a renderer for the installed HAProxy, or for the oldest supported version if {@code
-     * haproxy -v} cannot be run.
+     * Creates a renderer for the installed HAProxy, or for the oldest supported version if {@code haproxy -v} cannot be
+     * run.
      */
     public ConfigRenderer(ControllerConfig config) {
         this(
@@ -90,14 +90,11 @@ public final class ConfigRenderer {
         this.config = config;
         this.haproxyVersion = haproxyVersion;
         config.services().forEach(service -> services.put(service.key(), service));
-        this.template =
-                Objects.requireNonNullElse(
-                                config.haproxy().generated().template(), DEFAULT_TEMPLATE)
-                        .withServices(services.keySet());
+        this.template = Objects.requireNonNullElse(config.haproxy().generated().template(), DEFAULT_TEMPLATE)
+                .withServices(services.keySet());
         this.otherFiles = ConfigFile.readOtherFiles(config.haproxy());
         this.global = new GlobalSection(config.haproxy(), template, otherFiles);
-        Map<String, String> settings =
-                ConfigTemplate.settings(otherFiles + template.render(this::userLines));
+        Map<String, String> settings = ConfigTemplate.settings(otherFiles + template.render(this::userLines));
         Map<String, String> directives = template.serviceDirectives();
         Set<String> generated = new HashSet<>();
         services.forEach((key, service) -> {
@@ -117,8 +114,7 @@ public final class ConfigRenderer {
                 generated.add(key);
             }
         });
-        this.frontends =
-                new Frontends(config, global, settings.getOrDefault(FRONTENDS, ""), generated);
+        this.frontends = new Frontends(config, global, settings.getOrDefault(FRONTENDS, ""), generated);
     }
 
     /** Returns the lines that the user's settings contribute at a template directive. */
@@ -167,9 +163,7 @@ public final class ConfigRenderer {
     public Duration checkInterval(String backend) {
         ServiceConfig service = services.get(backend);
         return CheckPolicy.longestInterval(
-                service == null
-                        ? ""
-                        : inheritedOptions.getOrDefault(backend, "") + options(service));
+                service == null ? "" : inheritedOptions.getOrDefault(backend, "") + options(service));
     }
 
     public boolean usesBalanceFirst(ServiceConfig service) {
@@ -182,8 +176,8 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Returns the structure with the given number of slots for each service, by key. A service that
-     * is missing gets one slot. The version is stable across restarts, and its low byte is 0.
+     * Returns the structure with the given number of slots for each service, by key. A service that is missing gets one
+     * slot. The version is stable across restarts, and its low byte is 0.
      */
     public Structure structure(Map<String, Integer> slots) {
         if (cached != null && slots.equals(cachedSlots)) {
@@ -199,14 +193,13 @@ public final class ConfigRenderer {
         });
         String hash = Sha256.hex(hashed.toString().getBytes(StandardCharsets.UTF_8), 5);
         cachedSlots = slots;
-        cached =
-                new Structure(
-                        Math.max(1, Long.parseLong(hash, 16)) << 8,
-                        text,
-                        backends,
-                        RouteMaps.of(config),
-                        config.haproxy().installation().stateFile().toString(),
-                        global.isSet("zero-warning"));
+        cached = new Structure(
+                Math.max(1, Long.parseLong(hash, 16)) << 8,
+                text,
+                backends,
+                RouteMaps.of(config),
+                config.haproxy().installation().stateFile().toString(),
+                global.isSet("zero-warning"));
         return cached;
     }
 
@@ -222,29 +215,26 @@ public final class ConfigRenderer {
         // With "http-reuse never" before HAProxy 3.2, an idle server connection stays attached to
         // its client. HAProxy does not report it, and keeps using it after an address change.
         boolean reusesSlots =
-                isAtLeast("3.2")
-                        || !section.last("http-reuse").orElse("").equals("http-reuse never");
+                isAtLeast("3.2") || !section.last("http-reuse").orElse("").equals("http-reuse never");
         boolean closesWhenDown =
-                (section.defaultServerOptions() + options)
-                        .contains(" on-marked-down shutdown-sessions");
+                (section.defaultServerOptions() + options).contains(" on-marked-down shutdown-sessions");
         return new Backend(service, slots, options, check(service), reusesSlots, closesWhenDown);
     }
 
     private String options(ServiceConfig service) {
         BackendSection section = section(service);
-        String userOptions = section.defaultServerOptions() + " " + service.servers().options();
+        String userOptions =
+                section.defaultServerOptions() + " " + service.servers().options();
         // By default, consistent hashing uses the server ID as the key, and that ID differs between
         // HAProxy instances. On HAProxy 3.0 and later, use the address and port instead, so that
         // all HAProxy instances choose the same server.
-        boolean hasKey =
-                section.has("hash-type consistent")
-                        && isAtLeast("3.0")
-                        && !CheckPolicy.hasOption(userOptions, "hash-key");
+        boolean hasKey = section.has("hash-type consistent")
+                && isAtLeast("3.0")
+                && !CheckPolicy.hasOption(userOptions, "hash-key");
         // Mark a server as down at its first connection error, so that failover to a backup server
         // does not wait for the check to fail.
-        boolean observes =
-                (service.failover().standby() != null || hasReserve(service))
-                        && service.check().type() != CheckType.NONE;
+        boolean observes = (service.failover().standby() != null || hasReserve(service))
+                && service.check().type() != CheckType.NONE;
         return (userOptions.contains("agent-check") ? " weight " + AGENT_WEIGHT : "")
                 + (hasKey ? " hash-key addr-port" : "")
                 + check(service).serverOptions()
@@ -253,8 +243,8 @@ public final class ConfigRenderer {
     }
 
     /**
-     * Returns whether the backend has a {@linkplain Slot#isReserve reserve slot}. A backend with
-     * session persistence has none, because HAProxy sends sticky clients even to a backup server.
+     * Returns whether the backend has a {@linkplain Slot#isReserve reserve slot}. A backend with session persistence
+     * has none, because HAProxy sends sticky clients even to a backup server.
      */
     private boolean hasReserve(ServiceConfig service) {
         return !service.balancing().split().isEmpty() && !section(service).hasPersistence();
@@ -262,11 +252,7 @@ public final class ConfigRenderer {
 
     private String text() {
         var out = new ConfigLines();
-        out.addVerbatim(
-                HEADER_PREFIX
-                        + " from "
-                        + config.file()
-                        + ". Do not edit; changes will be overwritten.\n");
+        out.addVerbatim(HEADER_PREFIX + " from " + config.file() + ". Do not edit; changes will be overwritten.\n");
         out.addVerbatim(template.withInternalSections().render(this::expand));
         frontends.renderNoRoute(out);
         // The local peer lets an old worker pass its stick tables to the new worker during a
@@ -274,9 +260,7 @@ public final class ConfigRenderer {
         return global.isSet("chroot")
                 ? out.toString()
                 : StickTables.addLocalPeer(
-                        out.toString(),
-                        global.internalBind(StickTables.PEERS + ":"),
-                        isAtLeast("3.1"));
+                        out.toString(), global.internalBind(StickTables.PEERS + ":"), isAtLeast("3.1"));
     }
 
     /** Returns the lines that replace a template directive. */
@@ -298,9 +282,12 @@ public final class ConfigRenderer {
 
     private void defaults(ConfigLines out) {
         HaproxyConfig haproxy = config.haproxy();
-        out.add("timeout connect " + ConfigLines.millis(haproxy.generated().timeout().connect()));
-        out.add("timeout client " + ConfigLines.millis(haproxy.generated().timeout().client()));
-        out.add("timeout server " + ConfigLines.millis(haproxy.generated().timeout().server()));
+        out.add("timeout connect "
+                + ConfigLines.millis(haproxy.generated().timeout().connect()));
+        out.add("timeout client "
+                + ConfigLines.millis(haproxy.generated().timeout().client()));
+        out.add("timeout server "
+                + ConfigLines.millis(haproxy.generated().timeout().server()));
         out.add("timeout http-request 10s");
         out.add("timeout queue 5s");
         out.add("timeout http-keep-alive 10s");
@@ -312,16 +299,15 @@ public final class ConfigRenderer {
     /**
      * Writes the frontends that receive the requests that a backend sends to its backup service.
      *
-     * @param isolated whether to write an empty {@code defaults} section first, so that the
-     *     frontends do not inherit the user's defaults
+     * @param isolated whether to write an empty {@code defaults} section first, so that the frontends do not inherit
+     *     the user's defaults
      */
     private void standbyFrontends(ConfigLines out, boolean isolated) {
-        List<String> standbys =
-                services.values().stream()
-                        .map(service -> service.failover().standby())
-                        .filter(Objects::nonNull)
-                        .distinct()
-                        .toList();
+        List<String> standbys = services.values().stream()
+                .map(service -> service.failover().standby())
+                .filter(Objects::nonNull)
+                .distinct()
+                .toList();
         if (isolated && !standbys.isEmpty()) {
             out.section("defaults");
         }
@@ -355,8 +341,7 @@ public final class ConfigRenderer {
         if (service.mode() == Mode.HTTP) {
             // These are the idempotent methods (RFC 9110, section 9.2.2). Failed connection
             // attempts are retried for any method.
-            rules.add(
-                    "http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE PUT DELETE }");
+            rules.add("http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE PUT DELETE }");
         }
         out.addWithRules(service.backend(), rules);
         frontends.renderForwarding(out, service.key());
@@ -368,43 +353,36 @@ public final class ConfigRenderer {
         switchAutomaticSni(out, service, false);
         out.addVerbatim(Structure.placeholder(service.key()));
         if (hasReserve(service)) {
-            out.add(
-                    "server %s %s id %d disabled backup%s"
-                            .formatted(
-                                    Slot.RESERVE_NAME,
-                                    Endpoint.UNUSED,
-                                    RESERVE_ID,
-                                    options(service)));
+            out.add("server %s %s id %d disabled backup%s"
+                    .formatted(Slot.RESERVE_NAME, Endpoint.UNUSED, RESERVE_ID, options(service)));
         }
         // The user's own servers can follow.
         switchAutomaticSni(out, service, true);
         if (service.failover().standby() != null) {
-            out.add(
-                    "server %s %s backup id %d"
-                            .formatted(
-                                    service.failover().backup(),
-                                    global.internalAddress(service.failover().standby()),
-                                    BACKUP_ID));
+            out.add("server %s %s backup id %d"
+                    .formatted(
+                            service.failover().backup(),
+                            global.internalAddress(service.failover().standby()),
+                            BACKUP_ID));
         }
     }
 
     /**
      * Switches automatic SNI for the servers that follow, unless the user has configured it.
      *
-     * <p>HAProxy 3.3 and later send the {@code Host} header as SNI by default, and then require
-     * that name in the instance's certificate. HAProxy evaluates the version itself, so that the
-     * file is already correct when HAProxy is upgraded.
+     * <p>HAProxy 3.3 and later send the {@code Host} header as SNI by default, and then require that name in the
+     * instance's certificate. HAProxy evaluates the version itself, so that the file is already correct when HAProxy is
+     * upgraded.
      */
     private void switchAutomaticSni(ConfigLines out, ServiceConfig service, boolean enabled) {
         if (service.servers().tls() == null) {
             return;
         }
         String inherited = inheritedOptions.getOrDefault(service.key(), "");
-        String options =
-                Stream.of("sni-auto", "check-sni-auto")
-                        .filter(option -> !CheckPolicy.hasOption(inherited, "(no-)?" + option))
-                        .map(option -> (enabled ? " " : " no-") + option)
-                        .collect(Collectors.joining());
+        String options = Stream.of("sni-auto", "check-sni-auto")
+                .filter(option -> !CheckPolicy.hasOption(inherited, "(no-)?" + option))
+                .map(option -> (enabled ? " " : " no-") + option)
+                .collect(Collectors.joining());
         if (!options.isEmpty()) {
             out.addVerbatim(".if version_atleast(3.3)\n");
             out.add("default-server" + options);

@@ -22,14 +22,14 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 /**
  * The generated frontends, and request forwarding.
  *
- * <p>Plain HAProxy closes idle client connections at a reload, which fails a request that a client
- * sends at that moment. A <em>forwarding</em> frontend leaves them open for one more request. The
- * old worker no longer learns of changes, so it passes that request through a UNIX socket to the
- * frontend that has the same address in the current worker. If there is none, as during a graceful
- * stop, the connection is refused and HAProxy redispatches the request to the old worker's servers.
+ * <p>Plain HAProxy closes idle client connections at a reload, which fails a request that a client sends at that
+ * moment. A <em>forwarding</em> frontend leaves them open for one more request. The old worker no longer learns of
+ * changes, so it passes that request through a UNIX socket to the frontend that has the same address in the current
+ * worker. If there is none, as during a graceful stop, the connection is refused and HAProxy redispatches the request
+ * to the old worker's servers.
  *
- * <p>Variables, timeouts and TLS details do not cross the socket. A frontend therefore forwards
- * only if the user has added no line to it or to any backend that it selects.
+ * <p>Variables, timeouts and TLS details do not cross the socket. A frontend therefore forwards only if the user has
+ * added no line to it or to any backend that it selects.
  */
 final class Frontends {
     /** The backend that responds with 404 to requests that match no route. */
@@ -39,17 +39,15 @@ final class Frontends {
     private static final String TRUSTED = "registry-trusted";
 
     /**
-     * The conditions under which a request is rejected instead of routed. The map key is the host
-     * followed by the path, so the host must not contain a slash, and the service must see the same
-     * host and path as the lookup. HAProxy 2.6 guarantees neither: for example, it finds the path
-     * {@code /api} in the request target {@code metrics?/api}.
+     * The conditions under which a request is rejected instead of routed. The map key is the host followed by the path,
+     * so the host must not contain a slash, and the service must see the same host and path as the lookup. HAProxy 2.6
+     * guarantees neither: for example, it finds the path {@code /api} in the request target {@code metrics?/api}.
      */
-    private static final List<String> MALFORMED_REQUESTS =
-            List.of(
-                    "{ req.fhdr_cnt(host) gt 1 }",
-                    "{ req.fhdr_cnt(host) eq 1 } !{ req.fhdr(host) -m reg -i '^([a-z0-9_-][a-z0-9._-]*|\\[[a-f0-9:.]+\\])?(:[0-9]*)?$' }",
-                    "!{ url_beg / } !{ url * } !{ url_reg -i '^[a-z]+://[^/?#@]+(/|$)' }",
-                    "!{ url_beg / } !{ url * } { req.fhdr_cnt(host) eq 0 }");
+    private static final List<String> MALFORMED_REQUESTS = List.of(
+            "{ req.fhdr_cnt(host) gt 1 }",
+            "{ req.fhdr_cnt(host) eq 1 } !{ req.fhdr(host) -m reg -i '^([a-z0-9_-][a-z0-9._-]*|\\[[a-f0-9:.]+\\])?(:[0-9]*)?$' }",
+            "!{ url_beg / } !{ url * } !{ url_reg -i '^[a-z]+://[^/?#@]+(/|$)' }",
+            "!{ url_beg / } !{ url * } { req.fhdr_cnt(host) eq 0 }");
 
     private static final Predicate<String> SELECTS_BACKEND =
             Pattern.compile("\\s*(use|default)_backend\\s.*").asMatchPredicate();
@@ -80,31 +78,22 @@ final class Frontends {
      * @param defaults the user's lines that the frontends inherit, followed by a section header
      * @param generatedBackends the keys of the HTTP backends in which every line is generated
      */
-    Frontends(
-            ControllerConfig config,
-            GlobalSection global,
-            String defaults,
-            Set<String> generatedBackends) {
+    Frontends(ControllerConfig config, GlobalSection global, String defaults, Set<String> generatedBackends) {
         this.config = config;
         this.global = global;
         this.defaults = defaults;
         this.generatedBackends = generatedBackends;
         for (FrontendConfig each : config.frontends()) {
             if (!each.bind().isEmpty()) {
-                List<String> keys =
-                        config.services().stream()
-                                .filter(service -> selects(each, service))
-                                .map(ServiceConfig::key)
-                                .toList();
+                List<String> keys = config.services().stream()
+                        .filter(service -> selects(each, service))
+                        .map(ServiceConfig::key)
+                        .toList();
                 // HAProxy 3.3 rejects a frontend with the same name as a backend.
                 boolean isTaken =
-                        config.services().stream()
-                                .map(ServiceConfig::key)
-                                .anyMatch(each.key()::equals);
+                        config.services().stream().map(ServiceConfig::key).anyMatch(each.key()::equals);
                 String name = each.key() + (isTaken ? ":in" : "");
-                shared.put(
-                        each,
-                        frontend(name, Mode.HTTP, each.bind(), each.tls(), each.frontend(), keys));
+                shared.put(each, frontend(name, Mode.HTTP, each.bind(), each.tls(), each.frontend(), keys));
             }
         }
         for (ServiceConfig each : config.services()) {
@@ -125,8 +114,7 @@ final class Frontends {
 
     private static boolean selects(FrontendConfig frontend, ServiceConfig service) {
         return service.key().equals(frontend.defaultService())
-                || service.routes().stream()
-                        .anyMatch(route -> route.frontend().equals(frontend.key()));
+                || service.routes().stream().anyMatch(route -> route.frontend().equals(frontend.key()));
     }
 
     private Frontend frontend(
@@ -137,9 +125,9 @@ final class Frontends {
             List<String> lines,
             List<String> backends) {
         // This line only repeats what every HTTP frontend does.
-        List<String> userLines = lines.stream().filter(not("option forwardfor"::equals)).toList();
-        boolean forwards =
-                section(userLines).directiveCount() == 0 && generatedBackends.containsAll(backends);
+        List<String> userLines =
+                lines.stream().filter(not("option forwardfor"::equals)).toList();
+        boolean forwards = section(userLines).directiveCount() == 0 && generatedBackends.containsAll(backends);
         return new Frontend(name, mode, bind, tls, userLines, forwards);
     }
 
@@ -158,9 +146,9 @@ final class Frontends {
     }
 
     /**
-     * Writes a shared frontend. It first tries the routes for the request's exact host, then those
-     * for the matching wildcard host, such as {@code *.example.com}, and then those for any host.
-     * Within each group, the longest matching path prefix wins.
+     * Writes a shared frontend. It first tries the routes for the request's exact host, then those for the matching
+     * wildcard host, such as {@code *.example.com}, and then those for any host. Within each group, the longest
+     * matching path prefix wins.
      */
     private void renderShared(ConfigLines out, FrontendConfig settings, Frontend frontend) {
         header(out, frontend);
@@ -171,41 +159,31 @@ final class Frontends {
         out.addWithRules(
                 frontend.userLines().stream().filter(SELECTS_BACKEND.negate()).toList(), rules);
         // These rules follow the user's rules, which may rewrite the host or the path.
-        MALFORMED_REQUESTS.forEach(
-                condition -> out.add("http-request deny deny_status 400 if " + condition));
-        String lookup =
-                ",concat(,txn.route_path,/),map_beg(" + config.mapFile(settings.key()) + ")";
+        MALFORMED_REQUESTS.forEach(condition -> out.add("http-request deny deny_status 400 if " + condition));
+        String lookup = ",concat(,txn.route_path,/),map_beg(" + config.mapFile(settings.key()) + ")";
         String unless = " unless { var(txn.route) -m found }";
         out.add("http-request set-var(txn.route_host) req.hdr(host),field(1,:),lower");
         out.add("http-request set-var(txn.route_path) path");
         out.add("http-request set-var(txn.route) var(txn.route_host)" + lookup);
-        out.add(
-                "http-request set-var(txn.route) var(txn.route_host),regsub(^[^.]*,*)"
-                        + lookup
-                        + unless);
+        out.add("http-request set-var(txn.route) var(txn.route_host),regsub(^[^.]*,*)" + lookup + unless);
         out.add("http-request set-var(txn.route) str(*)" + lookup + unless);
         frontend.userLines().stream().filter(SELECTS_BACKEND).forEach(out::add);
         out.add("use_backend %[var(txn.route)] if { var(txn.route) -m found }");
         if (!hasUserDefault(settings)) {
-            out.add(
-                    "default_backend "
-                            + Objects.requireNonNullElse(settings.defaultService(), NO_ROUTE));
+            out.add("default_backend " + Objects.requireNonNullElse(settings.defaultService(), NO_ROUTE));
         }
     }
 
     private static boolean hasUserDefault(FrontendConfig settings) {
-        return settings.frontend().stream()
-                .anyMatch(line -> line.strip().startsWith("default_backend"));
+        return settings.frontend().stream().anyMatch(line -> line.strip().startsWith("default_backend"));
     }
 
     /** Writes the backend for requests without a route, if a frontend needs it. */
     void renderNoRoute(ConfigLines out) {
-        if (shared.keySet().stream()
-                .anyMatch(each -> each.defaultService() == null && !hasUserDefault(each))) {
+        if (shared.keySet().stream().anyMatch(each -> each.defaultService() == null && !hasUserDefault(each))) {
             out.section("backend " + NO_ROUTE);
             out.add("mode http");
-            out.add(
-                    "http-request return status 404 content-type text/plain string \"no route\\n\"");
+            out.add("http-request return status 404 content-type text/plain string \"no route\\n\"");
         }
     }
 
@@ -217,12 +195,9 @@ final class Frontends {
         if (usesGlobalLog(section)) {
             out.add("log global");
         }
-        boolean hasFormat =
-                Stream.of("log-format", "option httplog", "option httpslog", "option tcplog")
-                        .anyMatch(section::has);
-        if ((usesGlobalLog(section) || section.has("log"))
-                && !section.has("no log")
-                && !hasFormat) {
+        boolean hasFormat = Stream.of("log-format", "option httplog", "option httpslog", "option tcplog")
+                .anyMatch(section::has);
+        if ((usesGlobalLog(section) || section.has("log")) && !section.has("no log") && !hasFormat) {
             out.add(frontend.mode() == Mode.HTTP ? "option httplog" : "option tcplog");
             out.add("option dontlognull");
         }
@@ -245,8 +220,7 @@ final class Frontends {
             return "";
         }
         var text = new StringBuilder(" ssl crt ").append(tls.certificate());
-        String alpn =
-                tls.alpn() == null && frontend.mode() == Mode.HTTP ? "h2,http/1.1" : tls.alpn();
+        String alpn = tls.alpn() == null && frontend.mode() == Mode.HTTP ? "h2,http/1.1" : tls.alpn();
         if (alpn != null && !alpn.isEmpty()) {
             text.append(" alpn ").append(alpn);
         }
@@ -283,8 +257,7 @@ final class Frontends {
     }
 
     private static List<String> redirect(int port) {
-        String unless =
-                " unless { req.hdr(X-Forwarded-Proto) -i https } || { path_beg /.well-known/acme-challenge/ }";
+        String unless = " unless { req.hdr(X-Forwarded-Proto) -i https } || { path_beg /.well-known/acme-challenge/ }";
         return List.of(
                 "http-request replace-header Host ^(.*):[0-9]+$ \\1" + unless,
                 "http-request redirect prefix https://%[req.hdr(host)]"
@@ -294,14 +267,13 @@ final class Frontends {
     }
 
     /**
-     * Writes the lines with which a backend of an old worker forwards requests. They cover every
-     * shared frontend, so that a new route needs no reload.
+     * Writes the lines with which a backend of an old worker forwards requests. They cover every shared frontend, so
+     * that a new route needs no reload.
      */
     void renderForwarding(ConfigLines out, String backend) {
-        List<Frontend> sources =
-                Stream.concat(Stream.ofNullable(dedicated.get(backend)), shared.values().stream())
-                        .filter(Frontend::forwards)
-                        .toList();
+        List<Frontend> sources = Stream.concat(Stream.ofNullable(dedicated.get(backend)), shared.values().stream())
+                .filter(Frontend::forwards)
+                .toList();
         if (!generatedBackends.contains(backend) || sources.isEmpty()) {
             return;
         }
@@ -316,13 +288,7 @@ final class Frontends {
         for (Frontend frontend : sources) {
             String server = "forward:" + frontend.name();
             out.add("use-server " + server + condition + " { fe_name " + frontend.name() + " }");
-            out.add(
-                    "server "
-                            + server
-                            + " "
-                            + global.internalAddress(frontend.socketName())
-                            + " disabled id "
-                            + ++id);
+            out.add("server " + server + " " + global.internalAddress(frontend.socketName()) + " disabled id " + ++id);
         }
     }
 }

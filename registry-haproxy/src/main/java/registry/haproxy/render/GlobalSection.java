@@ -22,14 +22,13 @@ final class GlobalSection {
     GlobalSection(HaproxyConfig haproxy, ConfigTemplate template, String otherFiles) {
         this.haproxy = haproxy;
         this.hasOtherFiles = !otherFiles.isEmpty();
-        this.directives =
-                Stream.of(
-                                new ConfigTemplate(otherFiles).global(),
-                                template.global(),
-                                haproxy.generated().global())
-                        .flatMap(List::stream)
-                        .map(raw -> raw.replaceFirst("#.*", "").strip().replaceAll("\\s+", " "))
-                        .toList();
+        this.directives = Stream.of(
+                        new ConfigTemplate(otherFiles).global(),
+                        template.global(),
+                        haproxy.generated().global())
+                .flatMap(List::stream)
+                .map(raw -> raw.replaceFirst("#.*", "").strip().replaceAll("\\s+", " "))
+                .toList();
     }
 
     /** Returns whether the first words of a directive match a regular expression. */
@@ -53,8 +52,7 @@ final class GlobalSection {
             addUnlessSet(out, "(no )?strict-limits", "no strict-limits");
         }
         AdminSocket.missing(haproxy.installation().socket(), directives)
-                .map(socket ->
-                        "stats socket " + socket + " mode 600 level admin expose-fd listeners")
+                .map(socket -> "stats socket " + socket + " mode 600 level admin expose-fd listeners")
                 .ifPresent(out::add);
         if (!hasOtherFiles) {
             addUnlessSet(out, "stats timeout", "stats timeout 30s");
@@ -64,8 +62,7 @@ final class GlobalSection {
         if (!isSet("server-state-file")) {
             stateFile(out, "server-state-file");
         }
-        out.addVerbatim(
-                "    set-var proc.cfgver int(" + Structure.placeholder(Structure.VERSION) + ")\n");
+        out.addVerbatim("    set-var proc.cfgver int(" + Structure.placeholder(Structure.VERSION) + ")\n");
         out.addAll(haproxy.generated().global());
     }
 
@@ -87,9 +84,8 @@ final class GlobalSection {
     /** Selects the state file. The master sets the tested variable only when it reloads. */
     private static void stateFile(ConfigLines out, String directive) {
         String line = "    " + directive + " " + Structure.placeholder(Structure.STATE_FILE);
-        out.addVerbatim(
-                ".if !defined(HAPROXY_MWORKER_REEXEC)\n%s%s\n.else\n%s\n.endif\n"
-                        .formatted(line, Structure.START_SUFFIX, line));
+        out.addVerbatim(".if !defined(HAPROXY_MWORKER_REEXEC)\n%s%s\n.else\n%s\n.endif\n"
+                .formatted(line, Structure.START_SUFFIX, line));
     }
 
     /** Returns the {@code bind} line of the internal socket with the given name. */
@@ -108,12 +104,12 @@ final class GlobalSection {
     List<Path> sockets(String text) {
         Path socket = haproxy.installation().socket();
         String prefix = Pattern.quote(socket.resolveSibling("registry-").toString());
-        Stream<Path> internal =
-                Pattern.compile("bind (" + prefix + "\\p{XDigit}+\\.sock)")
-                        .matcher(text)
-                        .results()
-                        .map(bind -> Path.of(bind.group(1)));
-        return Stream.concat(AdminSocket.missing(socket, directives).stream(), internal).toList();
+        Stream<Path> internal = Pattern.compile("bind (" + prefix + "\\p{XDigit}+\\.sock)")
+                .matcher(text)
+                .results()
+                .map(bind -> Path.of(bind.group(1)));
+        return Stream.concat(AdminSocket.missing(socket, directives).stream(), internal)
+                .toList();
     }
 
     private String socketDirectory() {
@@ -124,8 +120,7 @@ final class GlobalSection {
 
     // Abstract sockets are not used, because they make HAProxy 2.6 exit when a reload fails.
     private String socketFile(String name) {
-        byte[] identity =
-                (haproxy.installation().config() + " " + name).getBytes(StandardCharsets.UTF_8);
+        byte[] identity = (haproxy.installation().config() + " " + name).getBytes(StandardCharsets.UTF_8);
         return "/registry-" + Sha256.hex(identity, 4) + ".sock";
     }
 }

@@ -12,10 +12,10 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 /**
  * Finds the backends that must keep their selector until HAProxy has loaded a new configuration.
  *
- * <p>A new selector normally applies immediately. If the edit also takes requests away from the
- * backend, the old routes would send them to the new instances. If it changes how HAProxy talks to
- * the instances, the old settings might not work with the new ones. In both cases the backend keeps
- * following its old selector, and a reload applies the whole edit at once.
+ * <p>A new selector normally applies immediately. If the edit also takes requests away from the backend, the old routes
+ * would send them to the new instances. If it changes how HAProxy talks to the instances, the old settings might not
+ * work with the new ones. In both cases the backend keeps following its old selector, and a reload applies the whole
+ * edit at once.
  */
 public final class HeldSelectors {
     private final List<ServiceConfig> before;
@@ -23,9 +23,7 @@ public final class HeldSelectors {
 
     private HeldSelectors(Structure structure, Collection<ServiceConfig> services) {
         this.before = structure.services();
-        this.after =
-                services.stream()
-                        .collect(Collectors.toMap(ServiceConfig::key, Function.identity()));
+        this.after = services.stream().collect(Collectors.toMap(ServiceConfig::key, Function.identity()));
     }
 
     /** Returns the services of a structure that the new {@code services} must not replace in it. */
@@ -38,8 +36,8 @@ public final class HeldSelectors {
     }
 
     /**
-     * Returns the key under which a held selector is watched. It differs from the backend's key,
-     * under which the new selector is watched.
+     * Returns the key under which a held selector is watched. It differs from the backend's key, under which the new
+     * selector is watched.
      */
     public static String watchKey(Structure structure, String key) {
         return key + "@" + structure.version();
@@ -48,8 +46,7 @@ public final class HeldSelectors {
     private boolean changesSelector(ServiceConfig old) {
         ServiceConfig next = after.get(old.key());
         return next != null
-                && !(next.selector().equals(old.selector())
-                        && next.addressing().equals(old.addressing()));
+                && !(next.selector().equals(old.selector()) && next.addressing().equals(old.addressing()));
     }
 
     private boolean losesRequests(ServiceConfig old) {
@@ -83,8 +80,7 @@ public final class HeldSelectors {
                 .anyMatch(key -> !oldKeys.contains(key));
     }
 
-    private static List<String> keys(
-            Collection<ServiceConfig> services, String excludedBackend, String frontend) {
+    private static List<String> keys(Collection<ServiceConfig> services, String excludedBackend, String frontend) {
         return services.stream()
                 .filter(service -> !service.key().equals(excludedBackend))
                 .flatMap(service -> service.routes().stream())

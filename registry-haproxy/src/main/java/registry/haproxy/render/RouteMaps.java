@@ -18,11 +18,10 @@ import registry.haproxy.runtime.SlotChange;
 import registry.haproxy.runtime.Worker;
 
 /**
- * The routing tables of the shared frontends. Each frontend has one HAProxy map file, which maps a
- * host and path to a backend. HAProxy reads the file at startup. Later changes are applied through
- * the runtime API, so changing a route does not require a reload. If an edit requires one for
- * another reason, all routes wait for it, because a mix of old and new routes can send a request to
- * a backend that neither configuration selects.
+ * The routing tables of the shared frontends. Each frontend has one HAProxy map file, which maps a host and path to a
+ * backend. HAProxy reads the file at startup. Later changes are applied through the runtime API, so changing a route
+ * does not require a reload. If an edit requires one for another reason, all routes wait for it, because a mix of old
+ * and new routes can send a request to a backend that neither configuration selects.
  *
  * @param files the entries of each map file, by path, with keys as described in {@link Route#keys}
  */
@@ -30,10 +29,9 @@ public record RouteMaps(Map<String, Map<String, String>> files) {
     private static final Pattern EMPTY_REPLY = Pattern.compile("");
 
     /** Sorts the keys that match one request by the rules of {@link Frontends}, the winner last. */
-    private static final Comparator<String> PRECEDENCE =
-            Comparator.comparing((String key) -> !key.startsWith("*/"))
-                    .thenComparing(key -> !key.startsWith("*"))
-                    .thenComparingInt(String::length);
+    private static final Comparator<String> PRECEDENCE = Comparator.comparing((String key) -> !key.startsWith("*/"))
+            .thenComparing(key -> !key.startsWith("*"))
+            .thenComparingInt(String::length);
 
     public static RouteMaps of(ControllerConfig config) {
         Map<String, Map<String, String>> files = new LinkedHashMap<>();
@@ -42,7 +40,8 @@ public record RouteMaps(Map<String, Map<String, String>> files) {
         }
         for (ServiceConfig service : config.services()) {
             for (Route route : service.routes()) {
-                Map<String, String> file = files.get(config.mapFile(route.frontend()).toString());
+                Map<String, String> file =
+                        files.get(config.mapFile(route.frontend()).toString());
                 if (file != null) {
                     route.keys().forEach(key -> file.put(key, service.key()));
                 }
@@ -54,17 +53,16 @@ public record RouteMaps(Map<String, Map<String, String>> files) {
     /** Returns whether these maps send every route of {@code other} to the same backend. */
     public boolean containsAll(RouteMaps other) {
         return other.files.entrySet().stream()
-                .allMatch(file ->
-                        files.getOrDefault(file.getKey(), Map.of())
-                                .entrySet()
-                                .containsAll(file.getValue().entrySet()));
+                .allMatch(file -> files.getOrDefault(file.getKey(), Map.of())
+                        .entrySet()
+                        .containsAll(file.getValue().entrySet()));
     }
 
     /**
      * Writes the map files whose contents have changed.
      *
-     * @param configFile HAProxy's configuration file. Its permissions, and if possible its owner
-     *     and group, are copied to the map files.
+     * @param configFile HAProxy's configuration file. Its permissions, and if possible its owner and group, are copied
+     *     to the map files.
      */
     public void save(Path configFile) throws IOException {
         for (var file : files.entrySet()) {
@@ -75,9 +73,9 @@ public record RouteMaps(Map<String, Map<String, String>> files) {
     }
 
     /**
-     * Returns the changes that bring the maps of a worker up to date. Their order ensures that a
-     * request always follows either its old or its new route: entries are added from the highest
-     * precedence down, and then deleted from the lowest up.
+     * Returns the changes that bring the maps of a worker up to date. Their order ensures that a request always follows
+     * either its old or its new route: entries are added from the highest precedence down, and then deleted from the
+     * lowest up.
      */
     public List<SlotChange> changes(Worker worker) {
         List<SlotChange> changes = new ArrayList<>();
@@ -86,12 +84,10 @@ public record RouteMaps(Map<String, Map<String, String>> files) {
             wanted.entrySet().stream()
                     .filter(entry -> !entry.getValue().equals(actual.get(entry.getKey())))
                     .sorted(Map.Entry.comparingByKey(PRECEDENCE.reversed()))
-                    .forEach(entry ->
-                            changes.add(
-                                    change(
-                                            actual.containsKey(entry.getKey()) ? "set" : "add",
-                                            file,
-                                            entry.getKey() + " " + entry.getValue())));
+                    .forEach(entry -> changes.add(change(
+                            actual.containsKey(entry.getKey()) ? "set" : "add",
+                            file,
+                            entry.getKey() + " " + entry.getValue())));
             actual.keySet().stream()
                     .filter(key -> !wanted.containsKey(key))
                     .sorted(PRECEDENCE)

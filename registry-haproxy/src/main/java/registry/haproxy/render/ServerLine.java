@@ -29,7 +29,9 @@ final class ServerLine {
     /** Returns the TLS options and the {@code server_options}, each preceded by a space. */
     static String options(ServiceConfig service) {
         return tls(service)
-                + (service.servers().options().isEmpty() ? "" : " " + service.servers().options());
+                + (service.servers().options().isEmpty()
+                        ? ""
+                        : " " + service.servers().options());
     }
 
     private static String tls(ServiceConfig service) {

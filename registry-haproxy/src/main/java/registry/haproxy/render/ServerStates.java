@@ -12,18 +12,14 @@ import registry.haproxy.runtime.Slot;
 /**
  * Builds HAProxy's server state files.
  *
- * <p>HAProxy matches saved state by server name, and a saved port overrides the configured one. The
- * output of {@code show servers state} is therefore not saved as it is. Each line is built for a
- * server of the generated configuration, from the state last seen at that server's address. The
- * format is described under {@code show servers state} in HAProxy's management guide, section 9.3.
+ * <p>HAProxy matches saved state by server name, and a saved port overrides the configured one. The output of
+ * {@code show servers state} is therefore not saved as it is. Each line is built for a server of the generated
+ * configuration, from the state last seen at that server's address. The format is described under {@code show servers
+ * state} in HAProxy's management guide, section 9.3.
  */
 public final class ServerStates {
-    /**
-     * The header of a state file. The optional columns are omitted, because they would override the
-     * configuration.
-     */
-    static final String HEADER =
-            """
+    /** The header of a state file. The optional columns are omitted, because they would override the configuration. */
+    static final String HEADER = """
             1
             # be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight \
             srv_iweight srv_time_since_last_change srv_check_status srv_check_result \
@@ -41,35 +37,26 @@ public final class ServerStates {
      *
      * @param known the last known servers, by backend
      */
-    public static String forReload(
-            Structure structure, SlotLayout layout, Map<String, List<Slot>> known) {
+    public static String forReload(Structure structure, SlotLayout layout, Map<String, List<Slot>> known) {
         var out = new StringBuilder(HEADER);
-        structure
-                .backends()
-                .forEach((key, backend) -> {
-                    Map<Endpoint, Slot> slots = new HashMap<>();
-                    known.getOrDefault(key, List.of()).stream()
-                            .filter(slot -> slot.isInService() && !slot.isReserve())
-                            .forEach(slot -> slots.put(slot.endpoint(), slot));
-                    boolean hasUsableServer =
-                            layout.of(key).values().stream()
-                                    .filter(instance -> !instance.draining())
-                                    .map(instance -> slots.get(instance.endpoint()))
-                                    .anyMatch(slot -> slot != null && slot.isUp());
-                    boolean startsDown = backend.check().admission().waitsForCheck(hasUsableServer);
-                    layout.forEach(
-                            backend,
-                            (number, instance) -> {
-                                Slot slot = slots.get(instance.endpoint());
-                                boolean isSaved =
-                                        slot == null
-                                                ? startsDown
-                                                : needsLine(slot, backend.check());
-                                if (isSaved || isIdleDespiteAgent(backend, instance)) {
-                                    appendLine(out, structure, backend, number, instance, slot);
-                                }
-                            });
-                });
+        structure.backends().forEach((key, backend) -> {
+            Map<Endpoint, Slot> slots = new HashMap<>();
+            known.getOrDefault(key, List.of()).stream()
+                    .filter(slot -> slot.isInService() && !slot.isReserve())
+                    .forEach(slot -> slots.put(slot.endpoint(), slot));
+            boolean hasUsableServer = layout.of(key).values().stream()
+                    .filter(instance -> !instance.draining())
+                    .map(instance -> slots.get(instance.endpoint()))
+                    .anyMatch(slot -> slot != null && slot.isUp());
+            boolean startsDown = backend.check().admission().waitsForCheck(hasUsableServer);
+            layout.forEach(backend, (number, instance) -> {
+                Slot slot = slots.get(instance.endpoint());
+                boolean isSaved = slot == null ? startsDown : needsLine(slot, backend.check());
+                if (isSaved || isIdleDespiteAgent(backend, instance)) {
+                    appendLine(out, structure, backend, number, instance, slot);
+                }
+            });
+        });
         return out.toString();
     }
 
@@ -84,19 +71,17 @@ public final class ServerStates {
     }
 
     /**
-     * Returns the state file for a start. Earlier check results may be arbitrarily old by then, so
-     * none are saved. See {@link CheckPolicy#startsDown}.
+     * Returns the state file for a start. Earlier check results may be arbitrarily old by then, so none are saved. See
+     * {@link CheckPolicy#startsDown}.
      */
     public static String forStart(Structure structure, SlotLayout layout) {
         var out = new StringBuilder(HEADER);
         for (Backend backend : structure.backends().values()) {
-            layout.forEach(
-                    backend,
-                    (number, instance) -> {
-                        if (backend.check().startsDown() || isIdleDespiteAgent(backend, instance)) {
-                            appendLine(out, structure, backend, number, instance, null);
-                        }
-                    });
+            layout.forEach(backend, (number, instance) -> {
+                if (backend.check().startsDown() || isIdleDespiteAgent(backend, instance)) {
+                    appendLine(out, structure, backend, number, instance, null);
+                }
+            });
         }
         return out.toString();
     }

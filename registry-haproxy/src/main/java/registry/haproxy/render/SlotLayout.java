@@ -23,24 +23,22 @@ public record SlotLayout(Map<String, Map<Integer, DesiredServer>> backends) {
 
     /** Visits the instances that fit into the slots of a backend. */
     void forEach(Backend backend, BiConsumer<Integer, DesiredServer> action) {
-        of(backend.service().key())
-                .forEach((number, instance) -> {
-                    if (number <= backend.slots()) {
-                        action.accept(number, instance);
-                    }
-                });
+        of(backend.service().key()).forEach((number, instance) -> {
+            if (number <= backend.slots()) {
+                action.accept(number, instance);
+            }
+        });
     }
 
     /**
-     * Returns the number of slots for a service. A backend never shrinks, because that would need a
-     * reload. It starts small, because HAProxy reserves a file descriptor for each slot.
+     * Returns the number of slots for a service. A backend never shrinks, because that would need a reload. It starts
+     * small, because HAProxy reserves a file descriptor for each slot.
      *
      * @param planned the number that the previous pass chose, or 0
      * @param running the number in the running HAProxy, or 0
      * @param isFull whether an instance is waiting for a slot in the running HAProxy
      */
-    public static int count(
-            ServiceConfig service, int instances, int planned, int running, boolean isFull) {
+    public static int count(ServiceConfig service, int instances, int planned, int running, boolean isFull) {
         int count = Math.max(Math.max(planned, running), service.servers().slots());
         if (count == 0 || (isFull && count == running)) {
             count = Math.max(count == 0 ? MIN_SLOTS : 2 * count, 2 * instances);
@@ -51,8 +49,8 @@ public record SlotLayout(Map<String, Map<Integer, DesiredServer>> backends) {
     }
 
     /**
-     * Returns the weight of a backend's free slots, which is the most common one among its
-     * instances. With a static load-balancing algorithm, any other weight needs a reload.
+     * Returns the weight of a backend's free slots, which is the most common one among its instances. With a static
+     * load-balancing algorithm, any other weight needs a reload.
      */
     int placeholderWeight(String backend) {
         Map<Integer, Integer> counts = new TreeMap<>();

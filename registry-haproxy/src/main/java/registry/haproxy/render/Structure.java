@@ -10,13 +10,12 @@ import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
- * An HAProxy configuration without its instances. Instances and routes change at run time. Any
- * other change, including the number of server slots, makes a new structure and needs a reload.
+ * An HAProxy configuration without its instances. Instances and routes change at run time. Any other change, including
+ * the number of server slots, makes a new structure and needs a reload.
  *
- * @param version the value of HAProxy's variable {@code proc.cfgver}. It is a hash of the text and
- *     the slots, followed by one byte that changes when a reload is forced.
- * @param text the text of {@code haproxy.cfg}, with a {@link #placeholder} for each part that
- *     {@link #render} fills in
+ * @param version the value of HAProxy's variable {@code proc.cfgver}. It is a hash of the text and the slots, followed
+ *     by one byte that changes when a reload is forced.
+ * @param text the text of {@code haproxy.cfg}, with a {@link #placeholder} for each part that {@link #render} fills in
  * @param stateFile the prefix of the paths of the server state files
  * @param forbidsWarnings whether the configuration sets {@code zero-warning}
  */
@@ -54,8 +53,7 @@ public record Structure(
             boolean closesWhenDown) {
         /** Returns whether the options replace each server's weight for an {@code agent-check}. */
         boolean hasAgentWeight() {
-            return check.isChecked()
-                    && options.startsWith(" weight " + ConfigRenderer.AGENT_WEIGHT);
+            return check.isChecked() && options.startsWith(" weight " + ConfigRenderer.AGENT_WEIGHT);
         }
     }
 
@@ -79,15 +77,14 @@ public record Structure(
     /**
      * Returns the path of the server state file for an assignment of instances to slots.
      *
-     * <p>HAProxy can be reloaded at any time, and it reads the configuration and the state file at
-     * different moments. To keep the two consistent, the name ends in a hash of the servers.
+     * <p>HAProxy can be reloaded at any time, and it reads the configuration and the state file at different moments.
+     * To keep the two consistent, the name ends in a hash of the servers.
      */
     public Path stateFile(SlotLayout layout) {
         var servers = new StringBuilder();
         backends.forEach((key, backend) -> {
             servers.append(key);
-            layout.forEach(
-                    backend, (number, instance) -> servers.append(ServerLine.of(number, instance)));
+            layout.forEach(backend, (number, instance) -> servers.append(ServerLine.of(number, instance)));
         });
         byte[] bytes = servers.toString().getBytes(StandardCharsets.UTF_8);
         return Path.of(stateFile + "." + Sha256.hex(bytes, 6));
@@ -115,9 +112,7 @@ public record Structure(
                 for (int number = 1; number <= backend.slots(); number++) {
                     DesiredServer instance = instances.get(number);
                     String line =
-                            instance == null
-                                    ? ServerLine.placeholder(number, weight)
-                                    : ServerLine.of(number, instance);
+                            instance == null ? ServerLine.placeholder(number, weight) : ServerLine.of(number, instance);
                     out.append("    ").append(line).append(backend.options()).append('\n');
                 }
             }

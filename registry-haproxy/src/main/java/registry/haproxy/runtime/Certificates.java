@@ -19,30 +19,27 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Helpers for inspecting the TLS certificates that HAProxy uses. See section 9.3 of the HAProxy 2.6
- * management guide.
+ * Helpers for inspecting the TLS certificates that HAProxy uses. See section 9.3 of the HAProxy 2.6 management guide.
  */
 public final class Certificates {
     private static final String NOT_AFTER_PREFIX = "notAfter: ";
-    private static final DateTimeFormatter TIME_FORMAT =
-            DateTimeFormatter.ofPattern("MMM ppd HH:mm:ss yyyy 'GMT'", Locale.ROOT)
-                    .withZone(ZoneOffset.UTC);
+    private static final DateTimeFormatter TIME_FORMAT = DateTimeFormatter.ofPattern(
+                    "MMM ppd HH:mm:ss yyyy 'GMT'", Locale.ROOT)
+            .withZone(ZoneOffset.UTC);
 
-    private static final Pattern FILE_OPTION =
-            Pattern.compile("\\s(?:crt|crt-list|ca-file|crl-file)\\s+(/\\S+)");
+    private static final Pattern FILE_OPTION = Pattern.compile("\\s(?:crt|crt-list|ca-file|crl-file)\\s+(/\\S+)");
 
     private Certificates() {}
 
     /**
-     * Returns whether a certificate, CA or CRL file, or a certificate directory, has changed on
-     * disk since the worker started. Only two kinds of paths are checked: the certificates that
-     * {@code show ssl cert} lists, and absolute paths in {@code configText}. A change to a CA or
-     * CRL file that is configured with a relative path is not detected.
+     * Returns whether a certificate, CA or CRL file, or a certificate directory, has changed on disk since the worker
+     * started. Only two kinds of paths are checked: the certificates that {@code show ssl cert} lists, and absolute
+     * paths in {@code configText}. A change to a CA or CRL file that is configured with a relative path is not
+     * detected.
      *
      * @param configText the HAProxy configuration
      */
-    public static boolean haveChanged(String configText, RuntimeApi.Session session, Instant now)
-            throws IOException {
+    public static boolean haveChanged(String configText, RuntimeApi.Session session, Instant now) throws IOException {
         Instant loaded = now.minusSeconds(session.info("Uptime_sec") + 1);
         return Stream.concat(
                         session.send("show ssl cert").lines(),
@@ -51,9 +48,8 @@ public final class Certificates {
     }
 
     /**
-     * Returns the latest ctime of a file and of the symbolic links that lead to it, or {@link
-     * Instant#MIN} if the file is unavailable. Unlike mtime, ctime also changes when an older file
-     * is moved into place.
+     * Returns the latest ctime of a file and of the symbolic links that lead to it, or {@link Instant#MIN} if the file
+     * is unavailable. Unlike mtime, ctime also changes when an older file is moved into place.
      */
     private static Instant changedAt(String file) {
         try {
@@ -81,12 +77,11 @@ public final class Certificates {
     }
 
     /**
-     * Returns the expiration times of the loaded certificates that expire before {@code time},
-     * keyed by file path. Skips a certificate if its path is relative or is unsafe to use in a
-     * Runtime API command.
+     * Returns the expiration times of the loaded certificates that expire before {@code time}, keyed by file path.
+     * Skips a certificate if its path is relative or is unsafe to use in a Runtime API command.
      */
-    public static SortedMap<String, Instant> expiringBefore(
-            Instant time, RuntimeApi.Session session) throws IOException {
+    public static SortedMap<String, Instant> expiringBefore(Instant time, RuntimeApi.Session session)
+            throws IOException {
         var expiring = new TreeMap<String, Instant>();
         for (String file : session.send("show ssl cert").lines().toList()) {
             // Accept only absolute paths that are safe to use in a command. This also skips
@@ -95,13 +90,10 @@ public final class Certificates {
                 session.send("show ssl cert " + file)
                         .lines()
                         .filter(line -> line.startsWith(NOT_AFTER_PREFIX))
-                        .map(line ->
-                                Instant.from(
-                                        TIME_FORMAT.parse(
-                                                line.substring(NOT_AFTER_PREFIX.length()).strip())))
+                        .map(line -> Instant.from(TIME_FORMAT.parse(
+                                line.substring(NOT_AFTER_PREFIX.length()).strip())))
                         .filter(expiresAt -> expiresAt.isBefore(time))
-                        .forEach(expiresAt ->
-                                expiring.merge(file, expiresAt, (a, b) -> a.isBefore(b) ? a : b));
+                        .forEach(expiresAt -> expiring.merge(file, expiresAt, (a, b) -> a.isBefore(b) ? a : b));
             }
         }
         return expiring;

@@ -13,8 +13,8 @@ import java.util.Set;
 import registry.haproxy.runtime.FailureWindow.Cause;
 
 /**
- * Feeds HAProxy's traffic counters into a {@link FailureWindow} for each backend and server. The
- * counters are described in section 9.1 of the HAProxy 2.6 management guide. Not thread-safe.
+ * Feeds HAProxy's traffic counters into a {@link FailureWindow} for each backend and server. The counters are described
+ * in section 9.1 of the HAProxy 2.6 management guide. Not thread-safe.
  */
 public final class ErrorRateTracker {
     private static final String BACKEND = "BACKEND";
@@ -22,12 +22,7 @@ public final class ErrorRateTracker {
     private record Key(String backend, String server) {}
 
     private record Counters(
-            long sessions,
-            long successes,
-            long failures,
-            long connectErrors,
-            long responseErrors,
-            boolean hasQueue) {
+            long sessions, long successes, long failures, long connectErrors, long responseErrors, boolean hasQueue) {
         static final Counters ZERO = new Counters(0, 0, 0, 0, 0, false);
 
         static Counters of(Map<String, String> row) {
@@ -36,38 +31,25 @@ public final class ErrorRateTracker {
             // For an HTTP backend, count only the 5xx responses that clients received. A failed
             // attempt on a server may have been retried successfully.
             long failures =
-                    isHttp && BACKEND.equals(row.get("svname"))
-                            ? count(row, "hrsp_5xx")
-                            : Statistics.errors(row);
-            long successes =
-                    isHttp
-                            ? count(row, "hrsp_1xx")
-                                    + count(row, "hrsp_2xx")
-                                    + count(row, "hrsp_3xx")
-                                    + count(row, "hrsp_4xx")
-                            : sessions - failures;
+                    isHttp && BACKEND.equals(row.get("svname")) ? count(row, "hrsp_5xx") : Statistics.errors(row);
+            long successes = isHttp
+                    ? count(row, "hrsp_1xx") + count(row, "hrsp_2xx") + count(row, "hrsp_3xx") + count(row, "hrsp_4xx")
+                    : sessions - failures;
             return new Counters(
-                    sessions,
-                    successes,
-                    failures,
-                    count(row, "econ"),
-                    count(row, "eresp"),
-                    count(row, "qcur") > 0);
+                    sessions, successes, failures, count(row, "econ"), count(row, "eresp"), count(row, "qcur") > 0);
         }
 
         Cause causeSince(Counters previous, Cause connectCause) {
             if (connectErrors > previous.connectErrors) {
                 return connectCause;
             }
-            return responseErrors > previous.responseErrors
-                    ? Cause.BAD_RESPONSE
-                    : Cause.SERVER_ERROR;
+            return responseErrors > previous.responseErrors ? Cause.BAD_RESPONSE : Cause.SERVER_ERROR;
         }
     }
 
     /**
-     * Finds out why requests did not reach a server. HAProxy's {@code econ} counts not only failed
-     * connections, but also requests that timed out in a queue or found no server.
+     * Finds out why requests did not reach a server. HAProxy's {@code econ} counts not only failed connections, but
+     * also requests that timed out in a queue or found no server.
      */
     private static final class ConnectCauses {
         private final Set<String> failedConnections = new HashSet<>();
@@ -77,8 +59,7 @@ public final class ErrorRateTracker {
         void add(Key key, Counters previous, Counters current) {
             if (previous.hasQueue() || current.hasQueue()) {
                 queues.add(key.backend());
-            } else if (!key.server().equals(BACKEND)
-                    && current.connectErrors() > previous.connectErrors()) {
+            } else if (!key.server().equals(BACKEND) && current.connectErrors() > previous.connectErrors()) {
                 failedConnections.add(key.backend());
             }
         }
@@ -110,8 +91,7 @@ public final class ErrorRateTracker {
             Counters current = Counters.of(row);
             sampled.put(key, current);
             Counters previous = counters.getOrDefault(key, current);
-            if (current.sessions() < previous.sessions()
-                    || current.failures() < previous.failures()) {
+            if (current.sessions() < previous.sessions() || current.failures() < previous.failures()) {
                 // A reload has reset the counters.
                 previous = Counters.ZERO;
             }

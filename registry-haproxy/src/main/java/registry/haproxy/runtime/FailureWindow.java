@@ -16,19 +16,17 @@ import registry.api.HaproxyReport.Server;
 import registry.api.HaproxyReport.ServerState;
 
 /**
- * The recent requests of a backend or server, and what their failures mean for clients. The window
- * covers 20 seconds or 400 requests, whichever is more, but never more than five minutes. Not
- * thread-safe.
+ * The recent requests of a backend or server, and what their failures mean for clients. The window covers 20 seconds or
+ * 400 requests, whichever is more, but never more than five minutes. Not thread-safe.
  *
  * <ol>
- *   <li>An outage starts when the last five requests have failed over several seconds, or a fifth
- *       of the requests in 20 seconds. It lasts until less than 10% fail.
- *   <li>A risk starts when clearly more than 2.5% of the requests fail. It lasts until less than
- *       1.5% fail.
- *   <li>Both also end once the failures have stopped, and either too many requests have succeeded
- *       to be explained by chance, or the servers have been replaced.
- *   <li>If no server accepted the last failed connection, a server that has come back up counts as
- *       replaced. A connection pool reconnects only once, so its successes would be too few.
+ *   <li>An outage starts when the last five requests have failed over several seconds, or a fifth of the requests in 20
+ *       seconds. It lasts until less than 10% fail.
+ *   <li>A risk starts when clearly more than 2.5% of the requests fail. It lasts until less than 1.5% fail.
+ *   <li>Both also end once the failures have stopped, and either too many requests have succeeded to be explained by
+ *       chance, or the servers have been replaced.
+ *   <li>If no server accepted the last failed connection, a server that has come back up counts as replaced. A
+ *       connection pool reconnects only once, so its successes would be too few.
  * </ol>
  */
 public final class FailureWindow {
@@ -87,8 +85,8 @@ public final class FailureWindow {
     private boolean isSucceeding;
 
     /**
-     * Adds the requests since the last call. Negative successes revoke earlier ones, because a TCP
-     * connection counts as successful until it fails.
+     * Adds the requests since the last call. Negative successes revoke earlier ones, because a TCP connection counts as
+     * successful until it fails.
      */
     void add(long successes, long failures, Cause failureCause, long now, Instant wallTime) {
         revokeSuccesses(-successes);
@@ -115,10 +113,9 @@ public final class FailureWindow {
         }
         isSucceeding &= impact == Impact.NONE;
         List<Bucket> failing = fromFirstFailure(evidence);
-        percent =
-                impact == Impact.NONE && failures(evidence) < MIN_REPORTED_FAILURES
-                        ? 0
-                        : roundedPercent(impact == Impact.OUTAGE ? failing : evidence);
+        percent = impact == Impact.NONE && failures(evidence) < MIN_REPORTED_FAILURES
+                ? 0
+                : roundedPercent(impact == Impact.OUTAGE ? failing : evidence);
         if (percent == 0) {
             since = null;
         } else if (since == null || (isWorse && impact == Impact.OUTAGE)) {
@@ -133,8 +130,9 @@ public final class FailureWindow {
             impact = Impact.NONE;
             return recent;
         }
-        List<Bucket> streak =
-                buckets.stream().takeWhile(each -> each.failures() == each.requests()).toList();
+        List<Bucket> streak = buckets.stream()
+                .takeWhile(each -> each.failures() == each.requests())
+                .toList();
         if (failures(streak) >= MIN_OUTAGE_FAILURES
                 && streak.getFirst().nanos() - streak.getLast().nanos() >= MIN_STREAK_NANOS) {
             impact = Impact.OUTAGE;
@@ -168,7 +166,8 @@ public final class FailureWindow {
 
     private boolean hasRecovered(long now) {
         List<Bucket> all = fromFirstFailure(buckets);
-        List<Bucket> failing = all.stream().dropWhile(each -> each.failures() == 0).toList();
+        List<Bucket> failing =
+                all.stream().dropWhile(each -> each.failures() == 0).toList();
         if (failing.isEmpty() || now - failing.getFirst().nanos() < RECOVERY_DELAY_NANOS) {
             return false;
         }
@@ -191,12 +190,11 @@ public final class FailureWindow {
 
     /** Drops the buckets that are older than both the given ones and 20 seconds. */
     private void truncate(List<Bucket> kept, long now) {
-        buckets.subList(Math.max(kept.size(), latest(0, now).size()), buckets.size()).clear();
+        buckets.subList(Math.max(kept.size(), latest(0, now).size()), buckets.size())
+                .clear();
     }
 
-    /**
-     * Returns the buckets of the last 20 seconds, and older ones until there are enough requests.
-     */
+    /** Returns the buckets of the last 20 seconds, and older ones until there are enough requests. */
     private List<Bucket> latest(int minRequests, long now) {
         int count = 0;
         long requests = 0;
@@ -235,9 +233,7 @@ public final class FailureWindow {
         return (double) failures(buckets) / Math.max(1, requests(buckets));
     }
 
-    /**
-     * Rounds down to 0, 1, 5 or a multiple of 10, because each change is written to the KV store.
-     */
+    /** Rounds down to 0, 1, 5 or a multiple of 10, because each change is written to the KV store. */
     private static int roundedPercent(List<Bucket> buckets) {
         int percent = (int) (100 * failures(buckets) / requests(buckets));
         return percent >= 10 ? percent / 10 * 10 : percent >= 5 ? 5 : Math.min(percent, 1);
@@ -273,8 +269,8 @@ public final class FailureWindow {
     /**
      * Forgets the requests if the backend has been pointed at another service.
      *
-     * @param hasOldServers whether HAProxy still uses servers that the backend no longer selects.
-     *     Their failures are forgotten by the next call.
+     * @param hasOldServers whether HAProxy still uses servers that the backend no longer selects. Their failures are
+     *     forgotten by the next call.
      */
     public void setService(String name, boolean hasOldServers) {
         if (service != null && !service.equals(name)) {
@@ -288,11 +284,10 @@ public final class FailureWindow {
 
     /** Attributes later requests to the servers that are up. */
     public void setServers(List<Server> all) {
-        servers =
-                all.stream()
-                        .filter(server -> server.state() == ServerState.UP)
-                        .map(server -> server.instance() + " " + server.address())
-                        .collect(Collectors.toSet());
+        servers = all.stream()
+                .filter(server -> server.state() == ServerState.UP)
+                .map(server -> server.instance() + " " + server.address())
+                .collect(Collectors.toSet());
         // A passing check shows that a server accepts connections, but not that it serves requests.
         if (cause == Cause.NO_SERVER || cause == Cause.CONNECTION_FAILED) {
             suspects.retainAll(servers);

@@ -23,16 +23,16 @@ import registry.common.task.Clock;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 
 /**
- * A supervisor for HAProxy as a child process in master-worker mode. It starts HAProxy, restarts it
- * when it exits, and adopts a process that a previous controller left running. Used by the
- * reconciler thread; {@link #close} may be called from any thread.
+ * A supervisor for HAProxy as a child process in master-worker mode. It starts HAProxy, restarts it when it exits, and
+ * adopts a process that a previous controller left running. Used by the reconciler thread; {@link #close} may be called
+ * from any thread.
  */
 public final class HaproxyProcess implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(HaproxyProcess.class);
 
     /**
-     * The minimum time between two starts of HAProxy. If HAProxy exits right after starting, an
-     * immediate restart would probably fail too.
+     * The minimum time between two starts of HAProxy. If HAProxy exits right after starting, an immediate restart would
+     * probably fail too.
      */
     private static final Duration MIN_RESTART_INTERVAL = Duration.ofSeconds(1);
 
@@ -43,8 +43,8 @@ public final class HaproxyProcess implements AutoCloseable {
     private static final int SIGUSR1 = 10;
 
     /**
-     * The timeout for a response on the master socket. With a short timeout, a busy master could be
-     * mistaken for a stopped one, and a second HAProxy would be started.
+     * The timeout for a response on the master socket. With a short timeout, a busy master could be mistaken for a
+     * stopped one, and a second HAProxy would be started.
      */
     private static final Duration MASTER_TIMEOUT = Duration.ofSeconds(5);
 
@@ -62,8 +62,7 @@ public final class HaproxyProcess implements AutoCloseable {
     @GuardedBy("this")
     private long startedAt;
 
-    public HaproxyProcess(HaproxyConfig haproxy, Path masterSocket, Redirect output, Clock clock)
-            throws IOException {
+    public HaproxyProcess(HaproxyConfig haproxy, Path masterSocket, Redirect output, Clock clock) throws IOException {
         this.clock = clock;
         this.startedAt = clock.nanos() - MIN_RESTART_INTERVAL.toNanos();
         this.haproxy = haproxy;
@@ -80,8 +79,8 @@ public final class HaproxyProcess implements AutoCloseable {
     }
 
     /**
-     * Starts or adopts HAProxy. Does nothing if HAProxy is running, if it was last started less
-     * than a second ago, or if this supervisor is closed.
+     * Starts or adopts HAProxy. Does nothing if HAProxy is running, if it was last started less than a second ago, or
+     * if this supervisor is closed.
      */
     public synchronized void ensureRunning() throws IOException {
         ProcessHandle running = handle;
@@ -109,28 +108,22 @@ public final class HaproxyProcess implements AutoCloseable {
     private void start() throws IOException {
         String master = masterSocket + ",level,admin,mode,600";
         // With -db, HAProxy stays in the foreground even if the configuration contains "daemon".
-        var command =
-                new ArrayList<>(
-                        List.of(haproxy.installation().binary(), "-W", "-db", "-S", master));
-        haproxy.installation()
-                .files()
-                .forEach(file -> command.addAll(List.of("-f", file.toString())));
-        Process process =
-                HostEnvironment.restore(new ProcessBuilder(command))
-                        .redirectInput(Redirect.from(Path.of("/dev/null").toFile()))
-                        .redirectOutput(output)
-                        .redirectError(output)
-                        .start();
+        var command = new ArrayList<>(List.of(haproxy.installation().binary(), "-W", "-db", "-S", master));
+        haproxy.installation().files().forEach(file -> command.addAll(List.of("-f", file.toString())));
+        Process process = HostEnvironment.restore(new ProcessBuilder(command))
+                .redirectInput(Redirect.from(Path.of("/dev/null").toFile()))
+                .redirectOutput(output)
+                .redirectError(output)
+                .start();
         handle = process.toHandle();
         startedAt = clock.nanos();
         hasRun = true;
-        log.info(
-                "started HAProxy: command=\"{}\" pid={}", String.join(" ", command), process.pid());
+        log.info("started HAProxy: command=\"{}\" pid={}", String.join(" ", command), process.pid());
     }
 
     /**
-     * Returns the master process that responds on the master socket, if any. A controller that was
-     * killed may have left HAProxy running.
+     * Returns the master process that responds on the master socket, if any. A controller that was killed may have left
+     * HAProxy running.
      */
     private Optional<ProcessHandle> findRunningMaster() {
         try {
@@ -141,8 +134,8 @@ public final class HaproxyProcess implements AutoCloseable {
     }
 
     /**
-     * Stops HAProxy gracefully: it closes its listeners and finishes the requests in progress. If
-     * it has not exited after five seconds, kills the master and its workers.
+     * Stops HAProxy gracefully: it closes its listeners and finishes the requests in progress. If it has not exited
+     * after five seconds, kills the master and its workers.
      */
     @Override
     public void close() {
@@ -162,8 +155,7 @@ public final class HaproxyProcess implements AutoCloseable {
         try {
             running.onExit().get(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         } catch (TimeoutException | ExecutionException e) {
-            log.warn(
-                    "HAProxy did not stop in time, closing its connections: pid={}", running.pid());
+            log.warn("HAProxy did not stop in time, closing its connections: pid={}", running.pid());
             running.descendants().forEach(ProcessHandle::destroyForcibly);
             running.destroyForcibly();
         } catch (InterruptedException e) {

@@ -13,9 +13,7 @@ import org.slf4j.LoggerFactory;
 import registry.common.os.OutputTail;
 import registry.common.os.Subprocesses;
 
-/**
- * Detection of the HAProxy version, which determines the directives that a configuration can use.
- */
+/** Detection of the HAProxy version, which determines the directives that a configuration can use. */
 public final class HaproxyVersion {
     private static final Logger log = LoggerFactory.getLogger(HaproxyVersion.class);
 
@@ -24,14 +22,12 @@ public final class HaproxyVersion {
 
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(5);
     private static final int MAX_OUTPUT_BYTES = 64 << 10;
-    private static final Pattern VERSION_PATTERN =
-            Pattern.compile("(?i)version:? (\\d+(\\.\\d+)+)");
+    private static final Pattern VERSION_PATTERN = Pattern.compile("(?i)version:? (\\d+(\\.\\d+)+)");
 
     private HaproxyVersion() {}
 
     /**
-     * Returns the first version in the output of {@code haproxy -v} or {@code show info}, or empty
-     * if there is none.
+     * Returns the first version in the output of {@code haproxy -v} or {@code show info}, or empty if there is none.
      */
     public static Optional<Version> parse(String text) {
         Matcher found = VERSION_PATTERN.matcher(text);

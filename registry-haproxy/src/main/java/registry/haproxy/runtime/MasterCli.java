@@ -14,14 +14,12 @@ import registry.haproxy.config.LogSanitizer;
 import registry.haproxy.runtime.RuntimeApi.Session;
 
 /**
- * A client for the CLI of HAProxy's master process. See section 9.4 of the HAProxy 2.6 management
- * guide.
+ * A client for the CLI of HAProxy's master process. See section 9.4 of the HAProxy 2.6 management guide.
  *
  * @param socket a session that opens a new connection for each command
  */
 public record MasterCli(Session socket) {
-    private static final Pattern ROW =
-            Pattern.compile("(\\d+)\\s+(master|worker)\\s+\\S+(?: \\[failed: (\\d+)\\])?.*");
+    private static final Pattern ROW = Pattern.compile("(\\d+)\\s+(master|worker)\\s+\\S+(?: \\[failed: (\\d+)\\])?.*");
 
     /**
      * The output of {@code show proc}.
@@ -29,23 +27,21 @@ public record MasterCli(Session socket) {
      * @param pid the PID of the master
      * @param failed the number of failed reloads since the last successful one
      * @param workers the PIDs of the current workers
-     * @param old the PIDs of the workers that a reload has replaced and that are finishing their
-     *     connections
+     * @param old the PIDs of the workers that a reload has replaced and that are finishing their connections
      */
     public record Processes(long pid, int failed, Set<Long> workers, Set<Long> old) {
         /**
-         * Returns whether a reload is in progress and a new worker is about to replace the given
-         * one. This can be observed only with HAProxy 3.1 and later, whose master already lists the
-         * new worker during a reload. An older master does not respond during a reload.
+         * Returns whether a reload is in progress and a new worker is about to replace the given one. This can be
+         * observed only with HAProxy 3.1 and later, whose master already lists the new worker during a reload. An older
+         * master does not respond during a reload.
          */
         public boolean isReplacing(long worker) {
             return workers.stream().anyMatch(pid -> pid != worker);
         }
 
         /**
-         * Returns the PIDs of the old workers, excluding {@code worker}. Pass the PID of the worker
-         * that is serving traffic. HAProxy 3.1 and later list that worker as old during a reload
-         * and after a failed reload.
+         * Returns the PIDs of the old workers, excluding {@code worker}. Pass the PID of the worker that is serving
+         * traffic. HAProxy 3.1 and later list that worker as old during a reload and after a failed reload.
          */
         public List<Long> oldExcept(long worker) {
             return old.stream().filter(pid -> pid != worker).toList();
@@ -54,9 +50,7 @@ public record MasterCli(Session socket) {
 
     /** Returns a client for the master socket, or null if {@code socket} is null. */
     public static @Nullable MasterCli of(@Nullable Path socket, Duration readTimeout) {
-        return socket == null
-                ? null
-                : new MasterCli(new UnixRuntimeApi(socket, readTimeout)::sendOnce);
+        return socket == null ? null : new MasterCli(new UnixRuntimeApi(socket, readTimeout)::sendOnce);
     }
 
     public Processes processes() throws IOException {
@@ -82,8 +76,7 @@ public record MasterCli(Session socket) {
             }
         }
         if (pid == 0) {
-            throw new IOException(
-                    "unexpected response to \"show proc\": " + LogSanitizer.quoted(reply));
+            throw new IOException("unexpected response to \"show proc\": " + LogSanitizer.quoted(reply));
         }
         return new Processes(pid, failed, Set.copyOf(workers), Set.copyOf(old));
     }
@@ -118,9 +111,8 @@ public record MasterCli(Session socket) {
     }
 
     /**
-     * Returns the first error from the last configuration load. HAProxy before 2.7 writes the error
-     * only to its log. If no error is available, returns a message that refers the user to that
-     * log.
+     * Returns the first error from the last configuration load. HAProxy before 2.7 writes the error only to its log. If
+     * no error is available, returns a message that refers the user to that log.
      */
     public String loadError() {
         String log;
@@ -137,10 +129,9 @@ public record MasterCli(Session socket) {
     }
 
     /**
-     * Requests a reload, but does not verify that it happens. HAProxy 2.6 closes the connection
-     * instead of responding, and later versions respond only when the reload is complete, so a read
-     * timeout is ignored. The request can also be lost. The caller must check for a new worker to
-     * confirm the reload.
+     * Requests a reload, but does not verify that it happens. HAProxy 2.6 closes the connection instead of responding,
+     * and later versions respond only when the reload is complete, so a read timeout is ignored. The request can also
+     * be lost. The caller must check for a new worker to confirm the reload.
      *
      * @throws IOException if the master is unreachable, which is normal while it re-executes itself
      */

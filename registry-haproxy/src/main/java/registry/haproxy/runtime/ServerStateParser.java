@@ -12,8 +12,8 @@ import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * Parses the output of {@code show servers state}. The parser may process thousands of rows several
- * times a second, so it reads fields in place instead of splitting the rows into strings.
+ * Parses the output of {@code show servers state}. The parser may process thousands of rows several times a second, so
+ * it reads fields in place instead of splitting the rows into strings.
  */
 final class ServerStateParser {
     private final String reply;
@@ -21,9 +21,8 @@ final class ServerStateParser {
     private final Map<String, InetAddress> addresses = new HashMap<>();
 
     /**
-     * The offset in {@code reply} at which each field of the current row starts. A field ends one
-     * character before the next offset. The array has one extra element, so that this also holds
-     * for the last field.
+     * The offset in {@code reply} at which each field of the current row starts. A field ends one character before the
+     * next offset. The array has one extra element, so that this also holds for the last field.
      */
     private int[] offsets = {};
 
@@ -46,7 +45,8 @@ final class ServerStateParser {
                 try {
                     Slot slot = readRow(start, end);
                     if (filter.test(slot)) {
-                        backends.computeIfAbsent(text("be_name"), _ -> new ArrayList<>()).add(slot);
+                        backends.computeIfAbsent(text("be_name"), _ -> new ArrayList<>())
+                                .add(slot);
                     }
                 } catch (IndexOutOfBoundsException | NumberFormatException e) {
                     String row = LogSanitizer.quoted(reply.substring(start, end));
@@ -55,8 +55,7 @@ final class ServerStateParser {
             }
         }
         if (columns.isEmpty()) {
-            throw new IOException(
-                    "unexpected response to \"show servers state\": " + LogSanitizer.quoted(reply));
+            throw new IOException("unexpected response to \"show servers state\": " + LogSanitizer.quoted(reply));
         }
         return backends;
     }
@@ -74,10 +73,8 @@ final class ServerStateParser {
             offsets[field] = (space < 0 ? end : space) + 1;
         }
         // A server without an address ("-") counts as unused.
-        InetAddress address =
-                addresses.computeIfAbsent(
-                        text("srv_addr"),
-                        text -> Endpoint.parseAddress(text).orElse(Endpoint.UNUSED.address()));
+        InetAddress address = addresses.computeIfAbsent(
+                text("srv_addr"), text -> Endpoint.parseAddress(text).orElse(Endpoint.UNUSED.address()));
         return new Slot(
                 /* backendId= */ number("be_id"),
                 number("srv_id"),

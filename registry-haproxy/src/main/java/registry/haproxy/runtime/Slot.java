@@ -13,8 +13,8 @@ import registry.haproxy.catalog.ServerWeights.Health;
 /**
  * A server of a backend, as reported by {@code show servers state}.
  *
- * @param backendId the numeric ID of the backend. The name alone is ambiguous, because a frontend
- *     may have the same name.
+ * @param backendId the numeric ID of the backend. The name alone is ambiguous, because a frontend may have the same
+ *     name.
  * @param id the server ID, which for a regular slot is its number
  * @param admin the {@code srv_admin_state} bit mask
  * @param operational the {@code srv_op_state} value; 0 means down
@@ -41,8 +41,8 @@ public record Slot(
     public static final int UNCHECKED = 1;
 
     /**
-     * The check status that the controller substitutes for HAProxy's while the first checks of an
-     * instance are outstanding.
+     * The check status that the controller substitutes for HAProxy's while the first checks of an instance are
+     * outstanding.
      */
     public static final int CHECK_PENDING = -1;
 
@@ -63,8 +63,8 @@ public record Slot(
     private static final Pattern SLOT_NAME = Pattern.compile("srv[0-9]{1,5}");
 
     /**
-     * Returns whether this is the backup slot of a traffic split. It holds an instance of a subset
-     * with 0 percent, which serves from the moment that all others fail until the next pass.
+     * Returns whether this is the backup slot of a traffic split. It holds an instance of a subset with 0 percent,
+     * which serves from the moment that all others fail until the next pass.
      */
     public boolean isReserve() {
         return name.equals(RESERVE_NAME);
@@ -80,17 +80,7 @@ public record Slot(
 
     public Slot withCheckStatus(int status) {
         return new Slot(
-                backendId,
-                id,
-                name,
-                endpoint,
-                admin,
-                operational,
-                weight,
-                sinceChange,
-                status,
-                isBeingChecked,
-                agent);
+                backendId, id, name, endpoint, admin, operational, weight, sinceChange, status, isBeingChecked, agent);
     }
 
     public boolean hasFailedCheck() {
@@ -118,8 +108,8 @@ public record Slot(
     }
 
     /**
-     * Returns the state of HAProxy's agent check, without the transient flags that a server state
-     * file must not contain.
+     * Returns the state of HAProxy's agent check, without the transient flags that a server state file must not
+     * contain.
      */
     public int savedAgentState() {
         return agent & (AGENT_CONFIGURED | AGENT_ENABLED);
@@ -144,8 +134,8 @@ public record Slot(
     }
 
     /**
-     * Returns whether the server is not in maintenance. A server whose HAProxy {@code agent-check}
-     * is enabled always counts as in service, because that check controls the server's state.
+     * Returns whether the server is not in maintenance. A server whose HAProxy {@code agent-check} is enabled always
+     * counts as in service, because that check controls the server's state.
      */
     public boolean isInService() {
         return (admin & (FORCED_MAINTENANCE | RESOLUTION_MAINTENANCE)) == 0 || isAgentEnabled();
@@ -161,8 +151,8 @@ public record Slot(
     }
 
     /**
-     * Returns whether the agent of an instance that is out of service has yet to reply. HAProxy
-     * would apply that reply to the slot's next instance.
+     * Returns whether the agent of an instance that is out of service has yet to reply. HAProxy would apply that reply
+     * to the slot's next instance.
      */
     public boolean expectsLateAgentReply() {
         return !isInService() && !isUnused() && (agent & IN_PROGRESS) != 0;
@@ -177,8 +167,8 @@ public record Slot(
     }
 
     /**
-     * Converts this server to a desired server with the same address, weight and drain state. The
-     * result is used to leave HAProxy unchanged while the service's instances are unknown.
+     * Converts this server to a desired server with the same address, weight and drain state. The result is used to
+     * leave HAProxy unchanged while the service's instances are unknown.
      */
     public DesiredServer toDesiredServer() {
         return new DesiredServer(endpoint, weight, isDraining(), name);
@@ -189,9 +179,9 @@ public record Slot(
     }
 
     /**
-     * Parses the output of {@code show servers state} and returns the servers of each backend in
-     * order, without user-defined servers. The output consists of a version line, a header line
-     * that starts with {@code #}, and one line for each server.
+     * Parses the output of {@code show servers state} and returns the servers of each backend in order, without
+     * user-defined servers. The output consists of a version line, a header line that starts with {@code #}, and one
+     * line for each server.
      *
      * @throws IOException if the output is malformed
      */

@@ -11,9 +11,9 @@ import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * A sequence of runtime API commands that changes one server or route. Each command has a pattern
- * for its successful reply. The first unexpected reply aborts the sequence, so that a slot is never
- * enabled with the address of a different instance.
+ * A sequence of runtime API commands that changes one server or route. Each command has a pattern for its successful
+ * reply. The first unexpected reply aborts the sequence, so that a slot is never enabled with the address of a
+ * different instance.
  *
  * @param description the log message for the change
  */
@@ -25,8 +25,8 @@ public record SlotChange(String description, List<Command> commands) {
     public record Command(String text, Pattern success) {}
 
     /**
-     * Sends the commands in order. Returns an error message for the first command that HAProxy
-     * rejects, or null if all succeed.
+     * Sends the commands in order. Returns an error message for the first command that HAProxy rejects, or null if all
+     * succeed.
      */
     public @Nullable String apply(RuntimeApi.Session session) throws IOException {
         for (Command command : commands) {
@@ -38,10 +38,7 @@ public record SlotChange(String description, List<Command> commands) {
         return null;
     }
 
-    /**
-     * Returns a change that puts a server into maintenance. Requests in progress are allowed to
-     * finish.
-     */
+    /** Returns a change that puts a server into maintenance. Requests in progress are allowed to finish. */
     public static SlotChange disable(String backend, Slot slot) {
         String server = server(backend, slot);
         List<Command> commands = new ArrayList<>(stopAgent(server, slot));
@@ -50,17 +47,15 @@ public record SlotChange(String description, List<Command> commands) {
     }
 
     /**
-     * Returns a change that sets a slot to the address, weight and state of an instance, or empty
-     * if the slot already matches.
+     * Returns a change that sets a slot to the address, weight and state of an instance, or empty if the slot already
+     * matches.
      *
-     * <p>If the server has an HAProxy {@code agent-check}, that check controls the server's weight.
-     * It also controls the server's state, except while the instance is draining or has weight 0.
+     * <p>If the server has an HAProxy {@code agent-check}, that check controls the server's weight. It also controls
+     * the server's state, except while the instance is draining or has weight 0.
      *
-     * @param waitsForCheck whether a server that enters service stays down until its health check
-     *     passes
+     * @param waitsForCheck whether a server that enters service stays down until its health check passes
      */
-    public static Optional<SlotChange> serve(
-            String backend, Slot slot, DesiredServer desired, boolean waitsForCheck) {
+    public static Optional<SlotChange> serve(String backend, Slot slot, DesiredServer desired, boolean waitsForCheck) {
         String server = server(backend, slot);
         List<Command> commands = new ArrayList<>();
         if (!slot.endpoint().equals(desired.endpoint())) {
@@ -68,20 +63,16 @@ public record SlotChange(String description, List<Command> commands) {
         }
         boolean drains = slot.hasAgent() ? !desired.takesRequests() : desired.draining();
         boolean agentControlled = slot.hasAgent() && !drains;
-        boolean changesState =
-                !slot.isInService()
-                        || slot.isAgentEnabled() != agentControlled
-                        || (!agentControlled && slot.isDraining() != drains);
+        boolean changesState = !slot.isInService()
+                || slot.isAgentEnabled() != agentControlled
+                || (!agentControlled && slot.isDraining() != drains);
         // The weight is irrelevant while the server drains, and a static load-balancing algorithm
         // may reject the change.
         if (slot.weight() != desired.weight() && !drains && !slot.hasAgent()) {
             commands.addAll(weight(server, slot, desired.weight(), changesState));
         }
         if (changesState) {
-            commands.addAll(
-                    agentControlled
-                            ? restartAgent(server, slot, waitsForCheck)
-                            : stopAgent(server, slot));
+            commands.addAll(agentControlled ? restartAgent(server, slot, waitsForCheck) : stopAgent(server, slot));
             // A server that was only draining has kept running its checks.
             if (waitsForCheck && !slot.isInService()) {
                 commands.addAll(enterDown(server));
@@ -93,24 +84,21 @@ public record SlotChange(String description, List<Command> commands) {
         }
         String action = slot.isInService() ? "updated server" : "enabled server";
         String details =
-                " instance=%s weight=%d draining=%b"
-                        .formatted(desired.name(), desired.weight(), desired.draining());
-        return Optional.of(
-                new SlotChange(describe(action, server, desired.endpoint()) + details, commands));
+                " instance=%s weight=%d draining=%b".formatted(desired.name(), desired.weight(), desired.draining());
+        return Optional.of(new SlotChange(describe(action, server, desired.endpoint()) + details, commands));
     }
 
     /** Returns a change that takes a server out of load balancing until its check passes. */
     public static SlotChange markDown(String backend, Slot slot) {
         String server = server(backend, slot);
         return new SlotChange(
-                describe("marked server as down", server, slot.endpoint()),
-                List.of(set(server, "health down")));
+                describe("marked server as down", server, slot.endpoint()), List.of(set(server, "health down")));
     }
 
     /**
-     * Returns a change that lets a server receive traffic before its first check has passed. A
-     * server that leaves maintenance is up until one check fails, unless its agent has reported it
-     * down. {@code health up} would override the agent, and last for {@code fall} checks.
+     * Returns a change that lets a server receive traffic before its first check has passed. A server that leaves
+     * maintenance is up until one check fails, unless its agent has reported it down. {@code health up} would override
+     * the agent, and last for {@code fall} checks.
      */
     public static SlotChange admit(String backend, Slot slot) {
         String server = server(backend, slot);
@@ -120,23 +108,21 @@ public record SlotChange(String description, List<Command> commands) {
     }
 
     /**
-     * Returns the commands that take a server out of maintenance but leave it down. HAProxy ignores
-     * {@code health down} in maintenance, and marks a server as up when it leaves maintenance. The
-     * server is therefore first set to the drain state, in which it receives no new connections,
-     * and then marked as down.
+     * Returns the commands that take a server out of maintenance but leave it down. HAProxy ignores {@code health down}
+     * in maintenance, and marks a server as up when it leaves maintenance. The server is therefore first set to the
+     * drain state, in which it receives no new connections, and then marked as down.
      */
     private static List<Command> enterDown(String server) {
         return List.of(set(server, "state drain"), set(server, "health down"));
     }
 
     /**
-     * Returns a change that marks a slot as unused by giving it the placeholder address. The slot
-     * must have no connections.
+     * Returns a change that marks a slot as unused by giving it the placeholder address. The slot must have no
+     * connections.
      */
     public static SlotChange free(String backend, Slot slot) {
         String server = server(backend, slot);
-        return new SlotChange(
-                "freed slot: server=" + server, List.of(address(server, Endpoint.UNUSED)));
+        return new SlotChange("freed slot: server=" + server, List.of(address(server, Endpoint.UNUSED)));
     }
 
     /** Returns a change that closes all connections to a server. */
@@ -160,9 +146,9 @@ public record SlotChange(String description, List<Command> commands) {
     }
 
     /**
-     * Returns the commands that set a weight. A static load-balancing algorithm accepts only 0 and
-     * the weight in the configuration file. A server that is about to get traffic then starts with
-     * the latter, and the next pass reports the rejection.
+     * Returns the commands that set a weight. A static load-balancing algorithm accepts only 0 and the weight in the
+     * configuration file. A server that is about to get traffic then starts with the latter, and the next pass reports
+     * the rejection.
      */
     private static List<Command> weight(String server, Slot slot, int weight, boolean isEntering) {
         Command exact = set(server, "weight " + weight);
@@ -175,14 +161,12 @@ public record SlotChange(String description, List<Command> commands) {
 
     /** Returns the commands that keep an {@code agent-check} from overriding a server's state. */
     private static List<Command> stopAgent(String server, Slot slot) {
-        return slot.hasAgent()
-                ? List.of(new Command("disable agent " + server, EMPTY_REPLY))
-                : List.of();
+        return slot.hasAgent() ? List.of(new Command("disable agent " + server, EMPTY_REPLY)) : List.of();
     }
 
     /**
-     * Returns the commands that enable an {@code agent-check} and discard its earlier reports. An
-     * agent that reports only a weight would never undo {@code down}, and vice versa.
+     * Returns the commands that enable an {@code agent-check} and discard its earlier reports. An agent that reports
+     * only a weight would never undo {@code down}, and vice versa.
      */
     private static List<Command> restartAgent(String server, Slot slot, boolean waitsForCheck) {
         List<Command> commands = new ArrayList<>();
@@ -198,17 +182,15 @@ public record SlotChange(String description, List<Command> commands) {
     }
 
     /**
-     * Returns the command that sets the server's address and port. HAProxy silently reduces the
-     * port modulo 65536. The command therefore counts as failed if the reply reports a new port
-     * other than the requested one. The reply pattern accepts two formats, because HAProxy 2.6
-     * mentions unchanged values and HAProxy 3 omits them.
+     * Returns the command that sets the server's address and port. HAProxy silently reduces the port modulo 65536. The
+     * command therefore counts as failed if the reply reports a new port other than the requested one. The reply
+     * pattern accepts two formats, because HAProxy 2.6 mentions unchanged values and HAProxy 3 omits them.
      */
     private static Command address(String server, Endpoint endpoint) {
-        String success =
-                ("(IP changed from '[^']*' to '[^']*'|no need to change the addr)?(, )?"
-                                        + "(port changed from '[^']*' to '%d'|no need to change the port)?")
-                                .formatted(endpoint.port())
-                        + " by 'stats socket command'|nothing changed";
+        String success = ("(IP changed from '[^']*' to '[^']*'|no need to change the addr)?(, )?"
+                                + "(port changed from '[^']*' to '%d'|no need to change the port)?")
+                        .formatted(endpoint.port())
+                + " by 'stats socket command'|nothing changed";
         String arguments = "addr %s port %d".formatted(endpoint.addressText(), endpoint.port());
         return new Command(set(server, arguments).text(), Pattern.compile(success));
     }

@@ -11,23 +11,22 @@ import java.util.stream.IntStream;
 import registry.haproxy.runtime.RuntimeApi.Session;
 
 /**
- * Reads frontend, backend and server statistics with {@code show stat}. See section 9.1 of the
- * HAProxy 2.6 management guide.
+ * Reads frontend, backend and server statistics with {@code show stat}. See section 9.1 of the HAProxy 2.6 management
+ * guide.
  */
 public final class Statistics {
     private static final int FRONTENDS = 1;
     static final int BACKENDS = 2;
     static final int SERVERS = 4;
-    private static final Set<String> COLUMNS =
-            Set.of(
-                    "pxname svname qcur status scur slim stot req_tot econ eresp hrsp_1xx hrsp_2xx hrsp_3xx hrsp_4xx hrsp_5xx"
-                            .split(" "));
+    private static final Set<String> COLUMNS = Set.of(
+            "pxname svname qcur status scur slim stot req_tot econ eresp hrsp_1xx hrsp_2xx hrsp_3xx hrsp_4xx hrsp_5xx"
+                    .split(" "));
 
     private Statistics() {}
 
     /**
-     * Returns a message for each frontend that is not accepting connections. That is the case if
-     * its status is not {@code OPEN} or it has reached {@code maxconn}.
+     * Returns a message for each frontend that is not accepting connections. That is the case if its status is not
+     * {@code OPEN} or it has reached {@code maxconn}.
      */
     public static List<String> closedFrontends(Session session) throws IOException {
         List<String> closed = new ArrayList<>();
@@ -36,13 +35,9 @@ public final class Statistics {
             String status = row.getOrDefault("status", "");
             long limit = count(row, "slim");
             if (!status.equals("OPEN")) {
-                closed.add(
-                        "frontend %s is not accepting connections: status %s"
-                                .formatted(name, status));
+                closed.add("frontend %s is not accepting connections: status %s".formatted(name, status));
             } else if (limit > 0 && count(row, "scur") >= limit) {
-                closed.add(
-                        "all %d connections of frontend %s are in use; increase its maxconn"
-                                .formatted(limit, name));
+                closed.add("all %d connections of frontend %s are in use; increase its maxconn".formatted(limit, name));
             }
         }
         return closed;
@@ -60,28 +55,24 @@ public final class Statistics {
     }
 
     /**
-     * Returns the rows of {@code show stat} as maps from column name to value. There can be
-     * thousands of rows with about a hundred columns each, so rows are parsed lazily and contain
-     * only {@link #COLUMNS}.
+     * Returns the rows of {@code show stat} as maps from column name to value. There can be thousands of rows with
+     * about a hundred columns each, so rows are parsed lazily and contain only {@link #COLUMNS}.
      *
-     * @param arguments the proxy ID, a bit mask of {@link #FRONTENDS}, {@link #BACKENDS} and {@link
-     *     #SERVERS}, the server ID, and any options. An ID of -1 selects all.
+     * @param arguments the proxy ID, a bit mask of {@link #FRONTENDS}, {@link #BACKENDS} and {@link #SERVERS}, the
+     *     server ID, and any options. An ID of -1 selects all.
      */
-    static Iterable<Map<String, String>> rows(Session session, String arguments)
-            throws IOException {
+    static Iterable<Map<String, String>> rows(Session session, String arguments) throws IOException {
         String reply = session.send("show stat " + arguments);
-        String[] columns = reply.lines().findFirst().orElse("").replaceFirst("^# ", "").split(",");
-        int[] selected =
-                IntStream.range(0, columns.length)
-                        .filter(i -> COLUMNS.contains(columns[i]))
-                        .toArray();
-        return () -> reply.lines().skip(1).map(line -> row(columns, selected, line)).iterator();
+        String[] columns =
+                reply.lines().findFirst().orElse("").replaceFirst("^# ", "").split(",");
+        int[] selected = IntStream.range(0, columns.length)
+                .filter(i -> COLUMNS.contains(columns[i]))
+                .toArray();
+        return () ->
+                reply.lines().skip(1).map(line -> row(columns, selected, line)).iterator();
     }
 
-    /**
-     * Parses one row. Splitting at commas is safe, because the free-text columns come after the
-     * selected ones.
-     */
+    /** Parses one row. Splitting at commas is safe, because the free-text columns come after the selected ones. */
     private static Map<String, String> row(String[] columns, int[] selected, String line) {
         Map<String, String> row = new HashMap<>();
         int column = 0;

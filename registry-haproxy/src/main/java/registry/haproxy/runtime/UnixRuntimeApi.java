@@ -11,8 +11,8 @@ import registry.common.client.UnixSocket;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * A runtime API client that uses HAProxy's UNIX socket. Sessions use prompt mode, the only mode in
- * which the end of every reply is unambiguous. See section 9.3 of the HAProxy 2.6 management guide.
+ * A runtime API client that uses HAProxy's UNIX socket. Sessions use prompt mode, the only mode in which the end of
+ * every reply is unambiguous. See section 9.3 of the HAProxy 2.6 management guide.
  *
  * @param timeout the read timeout, which keeps a frozen HAProxy from blocking the caller
  */
@@ -36,8 +36,7 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
     }
 
     /**
-     * Sends one command on a new connection, and returns everything that HAProxy sends before it
-     * closes the connection.
+     * Sends one command on a new connection, and returns everything that HAProxy sends before it closes the connection.
      */
     public String sendOnce(String command) throws IOException {
         try (UnixSocket connection = open()) {
@@ -66,8 +65,8 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
     }
 
     /**
-     * Reads a reply until HAProxy closes the connection. If {@code untilPrompt} is true, also stops
-     * when the reply ends with HAProxy's prompt.
+     * Reads a reply until HAProxy closes the connection. If {@code untilPrompt} is true, also stops when the reply ends
+     * with HAProxy's prompt.
      */
     private static Reply read(UnixSocket connection, boolean untilPrompt) throws IOException {
         var reply = new Reply();
@@ -89,20 +88,15 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
     }
 
     private static final class Reply extends ByteArrayOutputStream {
-        /**
-         * Returns whether the reply ends with the prompt, which is always at the start of a line.
-         */
+        /** Returns whether the reply ends with the prompt, which is always at the start of a line. */
         boolean endsWithPrompt() {
-            return count >= 3
-                    && buf[count - 3] == '\n'
-                    && buf[count - 2] == '>'
-                    && buf[count - 1] == ' ';
+            return count >= 3 && buf[count - 3] == '\n' && buf[count - 2] == '>' && buf[count - 1] == ' ';
         }
 
         /**
-         * Returns the reply without its last {@code suffixLength} bytes and without surrounding
-         * whitespace. Trailing whitespace is removed before decoding, which avoids an extra copy of
-         * a reply that may be several megabytes long.
+         * Returns the reply without its last {@code suffixLength} bytes and without surrounding whitespace. Trailing
+         * whitespace is removed before decoding, which avoids an extra copy of a reply that may be several megabytes
+         * long.
          */
         String text(int suffixLength) {
             int end = count - suffixLength;
@@ -120,8 +114,7 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
             Reply reply = read(connection, true);
             if (!reply.endsWithPrompt()) {
                 throw new IOException(
-                        "HAProxy closed the connection while running the command "
-                                + LogSanitizer.quoted(command));
+                        "HAProxy closed the connection while running the command " + LogSanitizer.quoted(command));
             }
             return reply.text("> ".length());
         }

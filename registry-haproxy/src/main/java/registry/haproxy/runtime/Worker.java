@@ -36,21 +36,20 @@ public record Worker(
         Set<Slot> connected,
         Map<String, Map<String, String>> routes,
         boolean isSyncingTables) {
-    private static final Pattern VERSION =
-            Pattern.compile("proc\\.cfgver: type=sint value=<(\\d+)>");
+    private static final Pattern VERSION = Pattern.compile("proc\\.cfgver: type=sint value=<(\\d+)>");
 
     private static final Pattern PEERS_FLAGS =
             Pattern.compile("(?m)^0x\\S+ \\[.*] id=\\S+ disabled=0 flags=0x([0-9a-f]+) ");
 
     /**
-     * The flags that are set when a worker has finished synchronizing its stick tables ({@code
-     * PEERS_RESYNC_FINISHED} in HAProxy's {@code peers.c}).
+     * The flags that are set when a worker has finished synchronizing its stick tables ({@code PEERS_RESYNC_FINISHED}
+     * in HAProxy's {@code peers.c}).
      */
     private static final int RESYNC_FINISHED = 0x03;
 
     /**
-     * The longest time that a new worker needs to synchronize its stick tables, including a margin.
-     * The worker waits 5 s for an old worker, and then 5 s for remote peers.
+     * The longest time that a new worker needs to synchronize its stick tables, including a margin. The worker waits 5
+     * s for an old worker, and then 5 s for remote peers.
      */
     private static final long MAX_RESYNC_SECONDS = 12;
 
@@ -61,16 +60,14 @@ public record Worker(
         Map<String, List<Slot>> all = Slot.parseAll(session.send("show servers state"));
         Set<Slot> connected = new HashSet<>();
         for (List<Slot> slots : all.values()) {
-            List<Slot> leaving =
-                    slots.stream()
-                            .filter(slot -> !slot.isInService() && !slot.isUnused())
-                            .filter(Slot::isManaged)
-                            .toList();
+            List<Slot> leaving = slots.stream()
+                    .filter(slot -> !slot.isInService() && !slot.isUnused())
+                    .filter(Slot::isManaged)
+                    .toList();
             if (!leaving.isEmpty()) {
-                Set<String> names = Statistics.connected(session, leaving.getFirst().backendId());
-                leaving.stream()
-                        .filter(slot -> names.contains(slot.name()))
-                        .forEach(connected::add);
+                Set<String> names =
+                        Statistics.connected(session, leaving.getFirst().backendId());
+                leaving.stream().filter(slot -> names.contains(slot.name())).forEach(connected::add);
             }
         }
         Map<String, Map<String, String>> routes = new HashMap<>();
@@ -81,8 +78,7 @@ public record Worker(
                 routes.put(file, mapEntries(reply));
             }
         }
-        boolean isSyncing =
-                Session.field(info, "Uptime_sec") < MAX_RESYNC_SECONDS && isSyncingTables(session);
+        boolean isSyncing = Session.field(info, "Uptime_sec") < MAX_RESYNC_SECONDS && isSyncingTables(session);
         return new Worker(
                 Session.field(info, "Pid"),
                 version,
@@ -97,8 +93,9 @@ public record Worker(
     private static Map<String, List<Slot>> regularSlots(Map<String, List<Slot>> all) {
         Map<String, List<Slot>> regular = new HashMap<>();
         all.forEach((backend, servers) -> {
-            List<Slot> slots =
-                    servers.stream().filter(slot -> slot.isManaged() && !slot.isReserve()).toList();
+            List<Slot> slots = servers.stream()
+                    .filter(slot -> slot.isManaged() && !slot.isReserve())
+                    .toList();
             if (!slots.isEmpty()) {
                 regular.put(backend, slots);
             }
@@ -109,24 +106,15 @@ public record Worker(
     /**
      * Returns a copy in which each regular or reserve slot is replaced.
      *
-     * @param replacement receives the name of the backend and the slot. It must not change a slot
-     *     that is out of service.
+     * @param replacement receives the name of the backend and the slot. It must not change a slot that is out of
+     *     service.
      */
     public Worker withSlots(BiFunction<String, Slot, Slot> replacement) {
         Map<String, List<Slot>> all = new LinkedHashMap<>(allServers);
-        all.replaceAll((backend, slots) ->
-                slots.stream()
-                        .map(slot -> slot.isManaged() ? replacement.apply(backend, slot) : slot)
-                        .toList());
-        return new Worker(
-                pid,
-                version,
-                haproxyVersion,
-                all,
-                regularSlots(all),
-                connected,
-                routes,
-                isSyncingTables);
+        all.replaceAll((backend, slots) -> slots.stream()
+                .map(slot -> slot.isManaged() ? replacement.apply(backend, slot) : slot)
+                .toList());
+        return new Worker(pid, version, haproxyVersion, all, regularSlots(all), connected, routes, isSyncingTables);
     }
 
     /** Returns the version of a worker's configuration, or 0 if it has none. */

@@ -11,10 +11,9 @@ import org.slf4j.LoggerFactory;
 import registry.api.Session;
 
 /**
- * A runtime API client that connects to the worker's socket and falls back to the master socket.
- * The fallback is needed while HAProxy is not yet running the generated configuration. It is also
- * needed after the socket file has been deleted, because a reload does not recreate the file. This
- * class is thread-safe.
+ * A runtime API client that connects to the worker's socket and falls back to the master socket. The fallback is needed
+ * while HAProxy is not yet running the generated configuration. It is also needed after the socket file has been
+ * deleted, because a reload does not recreate the file. This class is thread-safe.
  */
 public final class WorkerApi implements RuntimeApi {
     private static final Logger log = LoggerFactory.getLogger(WorkerApi.class);
@@ -33,20 +32,17 @@ public final class WorkerApi implements RuntimeApi {
     /**
      * Returns a client for the current HAProxy worker.
      *
-     * @param masterSocket the master socket to use if the worker's socket is unavailable, or null
-     *     to use only the worker's socket
+     * @param masterSocket the master socket to use if the worker's socket is unavailable, or null to use only the
+     *     worker's socket
      */
     public static RuntimeApi of(Path socket, @Nullable Path masterSocket) {
         RuntimeApi worker = () -> connectDirectly(socket);
-        return masterSocket == null
-                ? worker
-                : new WorkerApi(worker, new UnixRuntimeApi(masterSocket)::sendOnce);
+        return masterSocket == null ? worker : new WorkerApi(worker, new UnixRuntimeApi(masterSocket)::sendOnce);
     }
 
     /**
-     * Connects to the worker without going through the master. Tries the {@linkplain
-     * AdminSocket#alternative admin-level socket} first, if it exists, and then the configured
-     * socket.
+     * Connects to the worker without going through the master. Tries the {@linkplain AdminSocket#alternative
+     * admin-level socket} first, if it exists, and then the configured socket.
      */
     private static Session connectDirectly(Path socket) throws IOException {
         Path alternative = AdminSocket.alternative(socket);

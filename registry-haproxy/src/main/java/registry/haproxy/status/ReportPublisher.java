@@ -26,21 +26,18 @@ import registry.common.task.Loop;
 import registry.haproxy.config.LogSanitizer;
 
 /**
- * A background loop that publishes the {@link StatusBoard} report under {@code registry-haproxy/}
- * in the registry's key/value store. A session locks the key while the controller and its agent's
- * node are alive. If either fails, the report remains but the lock is released. An unlocked key
- * therefore shows that the controller has stopped reporting.
+ * A background loop that publishes the {@link StatusBoard} report under {@code registry-haproxy/} in the registry's
+ * key/value store. A session locks the key while the controller and its agent's node are alive. If either fails, the
+ * report remains but the lock is released. An unlocked key therefore shows that the controller has stopped reporting.
  */
 public final class ReportPublisher implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ReportPublisher.class);
     private static final Duration PUBLISH_INTERVAL = Duration.ofSeconds(1);
     private static final Duration RETRY_DELAY = Duration.ofSeconds(2);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(3);
-    private static final byte[] SESSION_REQUEST =
-            """
+    private static final byte[] SESSION_REQUEST = """
             {"Name":"registry-haproxy","TTL":"10s","Behavior":"release","LockDelay":"0s"}\
-            """
-                    .getBytes(StandardCharsets.UTF_8);
+            """.getBytes(StandardCharsets.UTF_8);
     private static final long RENEW_INTERVAL_NANOS = Duration.ofSeconds(6).toNanos();
 
     /** How often an unchanged report is written again to refresh its timestamp. */
@@ -58,14 +55,14 @@ public final class ReportPublisher implements AutoCloseable {
     private static final int MAX_DIFFERENCES = 20;
 
     /**
-     * The per-service fields that may be omitted from the published report to limit its size. The
-     * web UI needs them only for its traffic view.
+     * The per-service fields that may be omitted from the published report to limit its size. The web UI needs them
+     * only for its traffic view.
      */
     private static final List<String> DETAILS = List.of("servers", "routes");
 
     /**
-     * The maximum combined size of the {@link #DETAILS} fields of all services. It is a quarter of
-     * the default maximum size of a KV value.
+     * The maximum combined size of the {@link #DETAILS} fields of all services. It is a quarter of the default maximum
+     * size of a KV value.
      */
     private static final int MAX_DETAIL_BYTES = 128 * 1024;
 
@@ -79,9 +76,8 @@ public final class ReportPublisher implements AutoCloseable {
     private @Nullable String session;
 
     /**
-     * The node name that is used in the report and in the report's KV key, or null if not yet
-     * known. It is always the node of the first agent, because a fallback agent's node may have a
-     * controller with the same data directory.
+     * The node name that is used in the report and in the report's KV key, or null if not yet known. It is always the
+     * node of the first agent, because a fallback agent's node may have a controller with the same data directory.
      */
     private @Nullable String node;
 
@@ -99,10 +95,7 @@ public final class ReportPublisher implements AutoCloseable {
      * @param report supplies the current report
      */
     public ReportPublisher(
-            Path dataDir,
-            Supplier<List<RegistryClient>> agents,
-            Supplier<HaproxyReport> report,
-            Clock clock) {
+            Path dataDir, Supplier<List<RegistryClient>> agents, Supplier<HaproxyReport> report, Clock clock) {
         this.clock = clock;
         this.loop = new Loop("report-publisher", clock, this::step);
         this.dataDir = dataDir;
@@ -134,8 +127,7 @@ public final class ReportPublisher implements AutoCloseable {
                 return true;
             } catch (IOException | UncheckedIOException e) {
                 String hint = e instanceof DeniedException ? PERMISSION_HINT : "";
-                String error =
-                        LogSanitizer.of(agent.agent() + ": " + e.getMessage(), MAX_ERROR_LENGTH);
+                String error = LogSanitizer.of(agent.agent() + ": " + e.getMessage(), MAX_ERROR_LENGTH);
                 errors.add('"' + error + '"' + hint);
             }
         }
@@ -150,11 +142,11 @@ public final class ReportPublisher implements AutoCloseable {
 
     private void publish(RegistryClient agent, long now) throws IOException, InterruptedException {
         if (session == null || node == null) {
-            session =
-                    Json.read(put(agent, "/v1/session/create", SESSION_REQUEST), Session.class)
-                            .id();
+            session = Json.read(put(agent, "/v1/session/create", SESSION_REQUEST), Session.class)
+                    .id();
             if (node == null) {
-                node = first(agent, "/v1/session/info/" + session, Session[].class).node();
+                node = first(agent, "/v1/session/info/" + session, Session[].class)
+                        .node();
             }
             renewedAt = now;
             published = Json.mapper().createObjectNode();
@@ -181,18 +173,16 @@ public final class ReportPublisher implements AutoCloseable {
             if (holder != null) {
                 put(agent, "/v1/session/destroy/" + holder, new byte[0]);
             }
-            throw new IOException(
-                    "another session had locked the report's KV key; that session was destroyed, "
-                            + "and the write will be retried");
+            throw new IOException("another session had locked the report's KV key; that session was destroyed, "
+                    + "and the write will be retried");
         }
         published = current;
         publishedAt = now;
     }
 
     /**
-     * Returns a copy of the report that is small enough for a key/value entry. The copy omits
-     * {@code errors} and {@code lastResponseAt}, which change constantly and would cause needless
-     * writes.
+     * Returns a copy of the report that is small enough for a key/value entry. The copy omits {@code errors} and
+     * {@code lastResponseAt}, which change constantly and would cause needless writes.
      */
     static ObjectNode bounded(HaproxyReport report) {
         ObjectNode bounded = Json.mapper().valueToTree(report);
@@ -202,14 +192,11 @@ public final class ReportPublisher implements AutoCloseable {
         int remainingBytes = MAX_DETAIL_BYTES;
         for (JsonNode each : services) {
             var service = (ObjectNode) each;
-            service.put(
-                    "omittedDifferences",
-                    truncate(service.withArray("differences"), MAX_DIFFERENCES));
+            service.put("omittedDifferences", truncate(service.withArray("differences"), MAX_DIFFERENCES));
             service.remove("lastResponseAt");
-            int detailBytes =
-                    DETAILS.stream()
-                            .mapToInt(field -> Json.write(service.withArray(field)).length)
-                            .sum();
+            int detailBytes = DETAILS.stream()
+                    .mapToInt(field -> Json.write(service.withArray(field)).length)
+                    .sum();
             if (detailBytes <= remainingBytes) {
                 remainingBytes -= detailBytes;
             } else {
@@ -229,9 +216,8 @@ public final class ReportPublisher implements AutoCloseable {
     }
 
     /**
-     * Returns the API path of the report's KV key, which contains the node name and the data
-     * directory. Each controller has its own key, because controllers on the same node cannot share
-     * a data directory.
+     * Returns the API path of the report's KV key, which contains the node name and the data directory. Each controller
+     * has its own key, because controllers on the same node cannot share a data directory.
      */
     private String key() {
         return UrlQuery.path("/v1/kv/" + HaproxyReport.KV_PREFIX, node + dataDir.toAbsolutePath());
@@ -249,12 +235,12 @@ public final class ReportPublisher implements AutoCloseable {
                 .orElseThrow(() -> new IOException("empty response from " + path));
     }
 
-    private byte[] put(RegistryClient agent, String path, byte[] body)
-            throws IOException, InterruptedException {
+    private byte[] put(RegistryClient agent, String path, byte[] body) throws IOException, InterruptedException {
         RegistryClient.Response response = agent.put(path, body, REQUEST_TIMEOUT);
         if (!response.isOk()) {
             session = response.status() == 404 ? null : session;
-            String error = "status " + response.status() + ": " + response.text().strip();
+            String error =
+                    "status " + response.status() + ": " + response.text().strip();
             throw response.status() == 403 ? new DeniedException(error) : new IOException(error);
         }
         return response.body();
@@ -277,9 +263,8 @@ public final class ReportPublisher implements AutoCloseable {
     }
 
     /**
-     * Marks the report as final after a requested stop, and destroys the session. The report
-     * remains, so that the servers know which services have lost this HAProxy. Call this after
-     * {@link #close}.
+     * Marks the report as final after a requested stop, and destroys the session. The report remains, so that the
+     * servers know which services have lost this HAProxy. Call this after {@link #close}.
      */
     public void withdraw(Ending ending) {
         if (session != null && node != null) {
@@ -287,16 +272,13 @@ public final class ReportPublisher implements AutoCloseable {
                 RegistryClient agent = agents.get().getFirst();
                 if (ending != Ending.FAILED) {
                     HaproxyReport last =
-                            report.get()
-                                    .publishedBy(node, clock.now())
-                                    .asFinal(ending == Ending.STOPPED);
+                            report.get().publishedBy(node, clock.now()).asFinal(ending == Ending.STOPPED);
                     put(agent, key() + "?acquire=" + session, Json.write(bounded(last)));
                 }
                 put(agent, "/v1/session/destroy/" + session, new byte[0]);
             } catch (IOException e) {
                 log.debug(
-                        "failed to withdraw status report, leaving its session to expire: error=\"{}\"",
-                        e.toString());
+                        "failed to withdraw status report, leaving its session to expire: error=\"{}\"", e.toString());
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }

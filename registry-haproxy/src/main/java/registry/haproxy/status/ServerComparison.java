@@ -29,8 +29,7 @@ import registry.haproxy.runtime.Slot;
  * @param slots the backend's servers, as HAProxy last reported them
  * @param servers the desired instances that HAProxy has
  */
-record ServerComparison(
-        View view, List<Slot> slots, List<Server> servers, List<Difference> differences) {
+record ServerComparison(View view, List<Slot> slots, List<Server> servers, List<Difference> differences) {
     static ServerComparison of(View view, List<Slot> slots) {
         Map<Endpoint, Slot> serving = new HashMap<>();
         slots.stream()
@@ -54,22 +53,13 @@ record ServerComparison(
             ServerState state = stateOf(slot);
             servers.add(new Server(slot.name(), server.name(), address, state, slot.weight()));
             if (state == DOWN) {
-                differences.add(
-                        new Difference(
-                                server.name(),
-                                address,
-                                DOWN,
-                                slot.checkFailureReason().orElse(""),
-                                slot.isUnreachable()));
+                differences.add(new Difference(
+                        server.name(), address, DOWN, slot.checkFailureReason().orElse(""), slot.isUnreachable()));
             }
         }
         serving.forEach((endpoint, slot) ->
-                differences.add(
-                        new Difference(slot.name(), endpoint.toString(), EXTRA, "", false)));
-        view.skipped()
-                .forEach(each ->
-                        differences.add(
-                                new Difference(each.name(), "", SKIPPED, each.reason(), false)));
+                differences.add(new Difference(slot.name(), endpoint.toString(), EXTRA, "", false)));
+        view.skipped().forEach(each -> differences.add(new Difference(each.name(), "", SKIPPED, each.reason(), false)));
         return new ServerComparison(view.withInstances(instances), slots, servers, differences);
     }
 
@@ -89,8 +79,7 @@ record ServerComparison(
         ServiceConfig service = view.service();
         boolean hasOldServers = differences.stream().anyMatch(each -> each.state() == EXTRA);
         FailureWindow requests = errorRates.of(service.key());
-        requests.setService(
-                service.service() + "@" + service.selector().datacenter(), hasOldServers);
+        requests.setService(service.service() + "@" + service.selector().datacenter(), hasOldServers);
         // While HAProxy is down, its servers are unknown. They must not count as replaced
         // afterward.
         if (!slots.isEmpty()) {

@@ -30,9 +30,8 @@ import registry.haproxy.runtime.FailureWindow;
 import registry.haproxy.runtime.Slot;
 
 /**
- * Builds the controller's {@link HaproxyReport}, and writes it to {@code status.json} in the data
- * directory. The metrics, the {@code status} command and the report in the KV store are derived
- * from it.
+ * Builds the controller's {@link HaproxyReport}, and writes it to {@code status.json} in the data directory. The
+ * metrics, the {@code status} command and the report in the KV store are derived from it.
  *
  * <p>Only the {@link StatusMonitor} may use this class, except where noted.
  */
@@ -121,39 +120,34 @@ public final class StatusBoard {
             boolean awaitsReload = pass.worker() != null && slots.isEmpty();
             var comparison = ServerComparison.of(view, slots);
             comparison.updateFailureWindow(errorRates);
-            backends.add(
-                    describe(
-                            comparison,
-                            awaitsReload ? List.of() : routes(config, service),
-                            awaitsReload,
-                            last.failover().backup(),
-                            errorRates));
+            backends.add(describe(
+                    comparison,
+                    awaitsReload ? List.of() : routes(config, service),
+                    awaitsReload,
+                    last.failover().backup(),
+                    errorRates));
         }
         HaproxyReport previous = latest;
-        latest =
-                HaproxyReport.of(r -> {
-                    r.pid = ProcessHandle.current().pid();
-                    r.inSync = inSync;
-                    r.serving = isServing;
-                    r.problem = problem;
-                    r.problemSince = problem == null ? null : lastErrorAt;
-                    r.problemBackend = problemBackend;
-                    r.lastError = lastError;
-                    r.lastErrorAt = lastErrorAt;
-                    r.errors = errors;
-                    r.changes = pass.changes();
-                    r.desiredVersion = pass.target() == null ? 0 : pass.target().version();
-                    r.loadedVersion = pass.worker() == null ? 0 : pass.worker().version();
-                    r.reloads = pass.reloads().count();
-                    r.lastReloadAt =
-                            pass.reloads().count() == previous.reloads()
-                                    ? previous.lastReloadAt()
-                                    : Instant.now();
-                    r.statsPage = config.haproxy().statsPage();
-                    r.unpublishedServices = config.unpublishedServices();
-                    r.expiringCertificates = expiringCertificates;
-                    r.services = backends;
-                });
+        latest = HaproxyReport.of(r -> {
+            r.pid = ProcessHandle.current().pid();
+            r.inSync = inSync;
+            r.serving = isServing;
+            r.problem = problem;
+            r.problemSince = problem == null ? null : lastErrorAt;
+            r.problemBackend = problemBackend;
+            r.lastError = lastError;
+            r.lastErrorAt = lastErrorAt;
+            r.errors = errors;
+            r.changes = pass.changes();
+            r.desiredVersion = pass.target() == null ? 0 : pass.target().version();
+            r.loadedVersion = pass.worker() == null ? 0 : pass.worker().version();
+            r.reloads = pass.reloads().count();
+            r.lastReloadAt = pass.reloads().count() == previous.reloads() ? previous.lastReloadAt() : Instant.now();
+            r.statsPage = config.haproxy().statsPage();
+            r.unpublishedServices = config.unpublishedServices();
+            r.expiringCertificates = expiringCertificates;
+            r.services = backends;
+        });
         return !latest.equals(previous);
     }
 
@@ -166,19 +160,12 @@ public final class StatusBoard {
     static List<Route> routes(ControllerConfig config, ServiceConfig service) {
         List<Route> routes = new ArrayList<>();
         if (!service.listener().bind().isEmpty()) {
-            routes.add(
-                    new Route(
-                            service.key() + ":in",
-                            service.listener().bind(),
-                            List.of(),
-                            List.of()));
+            routes.add(new Route(service.key() + ":in", service.listener().bind(), List.of(), List.of()));
         }
         for (FrontendConfig frontend : config.frontends()) {
             for (ControllerConfig.Route route : service.routes()) {
                 if (route.frontend().equals(frontend.key())) {
-                    routes.add(
-                            new Route(
-                                    frontend.key(), frontend.bind(), route.hosts(), route.paths()));
+                    routes.add(new Route(frontend.key(), frontend.bind(), route.hosts(), route.paths()));
                 }
             }
             if (service.key().equals(frontend.defaultService())) {
@@ -206,12 +193,11 @@ public final class StatusBoard {
         View view = comparison.view();
         ServiceConfig service = view.service();
         FailureWindow requests = errorRates.of(service.key());
-        List<String> failingServers =
-                comparison.servers().stream()
-                        .filter(server -> server.state() == UP)
-                        .filter(server -> errorRates.isFailing(service.key(), server.name()))
-                        .map(Server::instance)
-                        .toList();
+        List<String> failingServers = comparison.servers().stream()
+                .filter(server -> server.state() == UP)
+                .filter(server -> errorRates.isFailing(service.key(), server.name()))
+                .map(Server::instance)
+                .toList();
         int up = comparison.count(UP);
         return Backend.of(b -> {
             b.key = service.key();

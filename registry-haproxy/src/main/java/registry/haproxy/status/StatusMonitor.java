@@ -26,9 +26,8 @@ import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.Statistics;
 
 /**
- * A background loop that, once a second, looks for problems that affect clients even when the
- * servers are in sync, updates the {@link StatusBoard}, and saves the controller's own state.
- * Thread-safe.
+ * A background loop that, once a second, looks for problems that affect clients even when the servers are in sync,
+ * updates the {@link StatusBoard}, and saves the controller's own state. Thread-safe.
  */
 public final class StatusMonitor implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(StatusMonitor.class);
@@ -104,17 +103,13 @@ public final class StatusMonitor implements AutoCloseable {
         if (Thread.currentThread().isInterrupted()) {
             return Loop.UNTIL_WOKEN;
         }
-        List<String> withoutWriter =
-                pass.services().stream()
-                        .filter(view -> lacksWriter(view, pass))
-                        .map(view -> view.service().key())
-                        .toList();
-        String backend =
-                problems.isEmpty() && !withoutWriter.isEmpty() ? withoutWriter.getFirst() : null;
+        List<String> withoutWriter = pass.services().stream()
+                .filter(view -> lacksWriter(view, pass))
+                .map(view -> view.service().key())
+                .toList();
+        String backend = problems.isEmpty() && !withoutWriter.isEmpty() ? withoutWriter.getFirst() : null;
         for (String key : withoutWriter) {
-            problems.add(
-                    key
-                            + ": no writer: no instance is healthy, or the writer fails HAProxy's check");
+            problems.add(key + ": no writer: no instance is healthy, or the writer fails HAProxy's check");
         }
         if (pass.worker() == null && problems.isEmpty()) {
             // HAProxy is starting or briefly silent. A report would show every server as missing.
@@ -140,23 +135,20 @@ public final class StatusMonitor implements AutoCloseable {
                 && view.isKnown()
                 && (view.instances().isEmpty()
                         || pass.slots(view.service().key()).stream()
-                                .anyMatch(slot ->
-                                        slot.isInService() && slot.health() == Health.FAILED));
+                                .anyMatch(slot -> slot.isInService() && slot.health() == Health.FAILED));
     }
 
     /** Checks the certificates once a minute, and after each configuration change. */
     private void checkCertificates(PassResult pass, Session session, long now) throws IOException {
         Structure target = pass.target();
-        boolean isDue =
-                pass.renderer() != certificatesCheckedFor
-                        || now - certificatesCheckedAt >= CERTIFICATE_CHECK_INTERVAL.toNanos();
+        boolean isDue = pass.renderer() != certificatesCheckedFor
+                || now - certificatesCheckedAt >= CERTIFICATE_CHECK_INTERVAL.toNanos();
         if (!isDue || target == null || isLoading) {
             return;
         }
         board.setExpiringCertificates(
                 Certificates.expiringBefore(clock.now().plus(CERTIFICATE_WARNING_PERIOD), session));
-        if (Certificates.haveChanged(
-                pass.renderer().otherFiles() + target.text(), session, clock.now())) {
+        if (Certificates.haveChanged(pass.renderer().otherFiles() + target.text(), session, clock.now())) {
             forceReload.accept("certificate file changed");
         }
         certificatesCheckedFor = pass.renderer();
@@ -172,11 +164,10 @@ public final class StatusMonitor implements AutoCloseable {
         }
         long open = Session.field(info, "CurrConns");
         if (open > 0 && open >= Session.field(info, "Maxconn")) {
-            problems.add(
-                    ("HAProxy has reached its connection limit with %d open connections; increase "
-                                    + "haproxy.max_connections, or increase maxconn if you set it "
-                                    + "in HAProxy's global section")
-                            .formatted(open));
+            problems.add(("HAProxy has reached its connection limit with %d open connections; increase "
+                            + "haproxy.max_connections, or increase maxconn if you set it "
+                            + "in HAProxy's global section")
+                    .formatted(open));
         }
         return problems;
     }

@@ -17,13 +17,10 @@ import registry.api.HaproxyReport.Backend;
 import registry.common.client.BrowserDetector;
 import registry.common.os.TextFiles;
 
-/**
- * An HTTP server that exposes the latest status report as Prometheus metrics at {@code /metrics}.
- */
+/** An HTTP server that exposes the latest status report as Prometheus metrics at {@code /metrics}. */
 public final class StatusServer implements AutoCloseable {
     /**
-     * A metric definition, parsed from one line of {@code metrics.txt}. The header of that file
-     * describes the columns.
+     * A metric definition, parsed from one line of {@code metrics.txt}. The header of that file describes the columns.
      */
     private record Metric(String name, String type, boolean perService, String help) {
         static Metric parse(String line) {
@@ -32,12 +29,11 @@ public final class StatusServer implements AutoCloseable {
         }
     }
 
-    private static final List<Metric> METRICS =
-            TextFiles.resource(StatusServer.class, "metrics.txt")
-                    .lines()
-                    .filter(line -> !line.isBlank() && !line.startsWith("#"))
-                    .map(Metric::parse)
-                    .toList();
+    private static final List<Metric> METRICS = TextFiles.resource(StatusServer.class, "metrics.txt")
+            .lines()
+            .filter(line -> !line.isBlank() && !line.startsWith("#"))
+            .map(Metric::parse)
+            .toList();
 
     private final StatusBoard board;
     private final HttpServer server;
@@ -57,14 +53,12 @@ public final class StatusServer implements AutoCloseable {
     }
 
     /**
-     * Returns whether a request may be part of a DNS rebinding attack. That is the case if it comes
-     * from a browser and its {@code Host} header is neither an IP address nor an unqualified host
-     * name.
+     * Returns whether a request may be part of a DNS rebinding attack. That is the case if it comes from a browser and
+     * its {@code Host} header is neither an IP address nor an unqualified host name.
      */
     private static boolean isDnsRebinding(Headers headers) {
         String host = String.valueOf(headers.getFirst("Host")).replaceFirst(":[0-9]*$", "");
-        return BrowserDetector.isBrowser(headers::getFirst)
-                && !host.matches("[^.]*|[0-9.]+|\\[.*]");
+        return BrowserDetector.isBrowser(headers::getFirst) && !host.matches("[^.]*|[0-9.]+|\\[.*]");
     }
 
     private record Response(int status, String type, String text) {}
@@ -95,17 +89,12 @@ public final class StatusServer implements AutoCloseable {
         }
     }
 
-    /**
-     * Formats the metrics. Labels need no escaping, because service keys contain no special
-     * characters.
-     */
+    /** Formats the metrics. Labels need no escaping, because service keys contain no special characters. */
     private Response metrics(HaproxyReport report) {
         var out = new StringBuilder();
         for (Metric metric : METRICS) {
             String name = metric.name();
-            out.append(
-                    "# HELP %s %s\n# TYPE %s %s\n"
-                            .formatted(name, metric.help(), name, metric.type()));
+            out.append("# HELP %s %s\n# TYPE %s %s\n".formatted(name, metric.help(), name, metric.type()));
             if (metric.perService()) {
                 for (Backend backend : report.services()) {
                     String labels = "{service=\"" + backend.key() + "\"} ";
@@ -136,8 +125,7 @@ public final class StatusServer implements AutoCloseable {
             case "registry_haproxy_service_stale" -> backend.stale() ? 1 : 0;
             case "registry_haproxy_service_failed_requests_percent" -> backend.failedPercent();
             case "registry_haproxy_service_query_failed" -> backend.error() == null ? 0 : 1;
-            case "registry_haproxy_service_last_response_age_seconds" ->
-                    ageSeconds(backend.lastResponseAt());
+            case "registry_haproxy_service_last_response_age_seconds" -> ageSeconds(backend.lastResponseAt());
             default -> throw new IllegalArgumentException("unknown metric: " + metric);
         };
     }

@@ -1,6 +1,4 @@
-/**
- * The controller's status endpoint, its metrics, and the report that it publishes to the registry.
- */
+/** The controller's status endpoint, its metrics, and the report that it publishes to the registry. */
 @NullMarked
 package registry.haproxy.status;
 

@@ -18,15 +18,14 @@ import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
- * Compares {@link DesiredState} with a model of when a backup is healthy, on random query results
- * for a chain of three services with one instance each.
+ * Compares {@link DesiredState} with a model of when a backup is healthy, on random query results for a chain of three
+ * services with one instance each.
  */
 class BackupChainModelTest {
     private static final long SEED = Long.getLong("registry.seed", 1);
     private static final int GRACE_SECONDS = 10;
     private static final int[] DELAY_SECONDS = {0, 0, 1, 1, 9, 10, 30};
-    private static final String CONFIG =
-            "services: {near: {bind: ':80', backup: web}, web: {backup: dc2}}";
+    private static final String CONFIG = "services: {near: {bind: ':80', backup: web}, web: {backup: dc2}}";
 
     private enum Result {
         HEALTHY,
@@ -57,9 +56,7 @@ class BackupChainModelTest {
                 List<DesiredState.View> views = state.views(chain);
                 for (int service = 0; service < chain.size(); service++) {
                     assertThat(views.get(service).instances())
-                            .as(
-                                    "service %d at %d after %s with seed %d",
-                                    service, now, history, SEED)
+                            .as("service %d at %d after %s with seed %d", service, now, history, SEED)
                             .hasSize(isServed(service, now) ? 1 : 0);
                 }
             }
@@ -76,23 +73,20 @@ class BackupChainModelTest {
         var endpoint = new Endpoint(InetAddress.getLoopbackAddress(), query.service() + 1);
         var server = new DesiredServer(endpoint, 1, false, "n1/w");
         boolean isHealthy = query.result() == Result.HEALTHY;
-        var response =
-                new HealthResponse(
-                        isHealthy ? List.of(server) : List.of(),
-                        isHealthy ? Set.of() : Set.of(endpoint),
-                        Set.of(),
-                        Set.of(),
-                        List.of());
+        var response = new HealthResponse(
+                isHealthy ? List.of(server) : List.of(),
+                isHealthy ? Set.of() : Set.of(endpoint),
+                Set.of(),
+                Set.of(),
+                List.of());
         state.applyResponse(service, response, history.size());
         state.recordSuccess(service);
     }
 
     private boolean isServed(int service, int now) {
-        boolean wasHealthy =
-                queries(service).stream().anyMatch(query -> query.result() == Result.HEALTHY);
-        boolean hasHealthyBackup =
-                IntStream.range(service + 1, chain.size())
-                        .anyMatch(backup -> isHealthy(backup) && !isOutdated(backup, service, now));
+        boolean wasHealthy = queries(service).stream().anyMatch(query -> query.result() == Result.HEALTHY);
+        boolean hasHealthyBackup = IntStream.range(service + 1, chain.size())
+                .anyMatch(backup -> isHealthy(backup) && !isOutdated(backup, service, now));
         return isHealthy(service) || (wasHealthy && !hasHealthyBackup);
     }
 
@@ -105,12 +99,11 @@ class BackupChainModelTest {
 
     /** Returns whether the backup's current errors overlap the service's successes long enough. */
     private boolean isOutdated(int backup, int service, int now) {
-        int failingSince =
-                queries(backup).reversed().stream()
-                        .takeWhile(query -> query.result() == Result.ERROR)
-                        .mapToInt(Query::second)
-                        .min()
-                        .orElse(now);
+        int failingSince = queries(backup).reversed().stream()
+                .takeWhile(query -> query.result() == Result.ERROR)
+                .mapToInt(Query::second)
+                .min()
+                .orElse(now);
         List<Query> own = queries(service);
         for (int first = 0; first < own.size(); first++) {
             int start = Math.max(failingSince, own.get(first).second());

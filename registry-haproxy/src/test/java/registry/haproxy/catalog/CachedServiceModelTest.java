@@ -18,8 +18,8 @@ import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
- * Compares {@link CachedService} with a model of the documented rule, on random responses and
- * times. The model has no state of its own: it derives each result from the whole history.
+ * Compares {@link CachedService} with a model of the documented rule, on random responses and times. The model has no
+ * state of its own: it derives each result from the whole history.
  */
 class CachedServiceModelTest {
     private static final long SEED = Long.getLong("registry.seed", 1);
@@ -44,10 +44,7 @@ class CachedServiceModelTest {
     private final List<Response> history = new ArrayList<>();
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     on_empty: keep              | 1000000 | true
                     on_empty: drop              | 0       | true
                     on_empty: {after: 30s}      | 30      | true
@@ -56,7 +53,8 @@ class CachedServiceModelTest {
                     """)
     void servesSameInstancesAsModel(String settings, int keepSeconds, boolean ignoresBackup) {
         String text = "services: {web: {bind: ':80', " + settings + "}}";
-        ServiceConfig config = ConfigReader.parse(Path.of("/in.yaml"), text).services().getFirst();
+        ServiceConfig config =
+                ConfigReader.parse(Path.of("/in.yaml"), text).services().getFirst();
         var random = new SplittableRandom(SEED);
         for (int run = 0; run < 200; run++) {
             history.clear();
@@ -81,8 +79,7 @@ class CachedServiceModelTest {
                     List<DesiredServer> expected = expected(now, keepSeconds, keepsCritical);
                     assertServes(cached.view(config, hasHealthyBackup, time), expected, now);
                     expected.removeIf(server -> !survivesRestart(server));
-                    CachedService restarted =
-                            CachedService.restore(cached.save(hasHealthyBackup, time));
+                    CachedService restarted = CachedService.restore(cached.save(hasHealthyBackup, time));
                     assertServes(restarted.view(config, hasHealthyBackup, time), expected, now);
                 }
             }
@@ -98,8 +95,7 @@ class CachedServiceModelTest {
     /** A restart forgets the kept instances that are deregistered or take no new requests. */
     private boolean survivesRestart(DesiredServer server) {
         State state = state(last(), server.endpoint().port() - 1);
-        return state.isListed()
-                || (!server.draining() && (state != State.MISSING || isDataLost(last())));
+        return state.isListed() || (!server.draining() && (state != State.MISSING || isDataLost(last())));
     }
 
     private List<DesiredServer> expected(long now, int keepSeconds, boolean keepsCritical) {
@@ -107,8 +103,7 @@ class CachedServiceModelTest {
         for (int each = 0; each < INSTANCES; each++) {
             int id = each;
             int listed = findLast(last(), at -> state(at, id).isListed());
-            if (listed < 0
-                    || (listed < last() && !isKept(id, listed, now, keepSeconds, keepsCritical))) {
+            if (listed < 0 || (listed < last() && !isKept(id, listed, now, keepSeconds, keepsCritical))) {
                 continue;
             }
             boolean isDraining = state(listed, id) == State.DRAINING;
@@ -124,13 +119,11 @@ class CachedServiceModelTest {
             return false;
         }
         long emptySince = second(findLast(last(), this::hasHealthy) + 1);
-        boolean hasOtherInstance =
-                history.getLast().states().stream()
-                        .anyMatch(state -> state == State.DRAINING || state == State.CRITICAL);
+        boolean hasOtherInstance = history.getLast().states().stream()
+                .anyMatch(state -> state == State.DRAINING || state == State.CRITICAL);
         return now - emptySince < keepSeconds
                 && emptySince - second(listed + 1) <= 60
-                && (keepsCritical
-                        || findLast(last(), at -> state(at, id) == State.CRITICAL) < listed)
+                && (keepsCritical || findLast(last(), at -> state(at, id) == State.CRITICAL) < listed)
                 && findLast(last(), at -> isGone(id, at, now)) < listed
                 && !(state(last(), id) == State.MISSING && hasOtherInstance && !isDataLost(last()));
     }
@@ -157,7 +150,8 @@ class CachedServiceModelTest {
     private boolean isDataLost(int response) {
         return findLast(
                         response,
-                        at -> at > 0 && history.get(at).index() < history.get(at - 1).index())
+                        at -> at > 0
+                                && history.get(at).index() < history.get(at - 1).index())
                 > findLast(response, this::hasHealthy);
     }
 
@@ -183,17 +177,12 @@ class CachedServiceModelTest {
     }
 
     private static HealthResponse toHealthResponse(List<State> states) {
-        List<DesiredServer> listed =
-                IntStream.range(0, INSTANCES)
-                        .filter(id -> states.get(id).isListed())
-                        .mapToObj(id -> server(id, states.get(id) == State.DRAINING))
-                        .toList();
+        List<DesiredServer> listed = IntStream.range(0, INSTANCES)
+                .filter(id -> states.get(id).isListed())
+                .mapToObj(id -> server(id, states.get(id) == State.DRAINING))
+                .toList();
         return new HealthResponse(
-                listed,
-                endpoints(states, State.CRITICAL),
-                Set.of(),
-                endpoints(states, State.UNSELECTED),
-                List.of());
+                listed, endpoints(states, State.CRITICAL), Set.of(), endpoints(states, State.UNSELECTED), List.of());
     }
 
     private static Set<Endpoint> endpoints(List<State> states, State wanted) {

@@ -25,9 +25,11 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 class DesiredStateTest {
     private static final URI AGENT = URI.create("http://127.0.0.1:8500");
-    private static final HealthResponse NONE =
-            new HealthResponse(List.of(), Set.of(), Set.of(), Set.of(), List.of());
-    @TempDir private Path directory;
+    private static final HealthResponse NONE = new HealthResponse(List.of(), Set.of(), Set.of(), Set.of(), List.of());
+
+    @TempDir
+    private Path directory;
+
     private final VirtualClock clock = new VirtualClock();
 
     private static ServiceConfig service(String extraSettings) {
@@ -35,9 +37,7 @@ class DesiredStateTest {
     }
 
     private static ServiceConfig service(String key, String extraSettings) {
-        return ConfigReader.parse(
-                        Path.of("/in.yaml"),
-                        "services:\n  " + key + ":\n    bind: :80\n    " + extraSettings)
+        return ConfigReader.parse(Path.of("/in.yaml"), "services:\n  " + key + ":\n    bind: :80\n    " + extraSettings)
                 .services()
                 .getFirst();
     }
@@ -113,8 +113,8 @@ class DesiredStateTest {
     }
 
     /**
-     * The cached instances must be ignored if a service keeps its key but its query changes, for
-     * example to another service name or tag.
+     * The cached instances must be ignored if a service keeps its key but its query changes, for example to another
+     * service name or tag.
      */
     @Test
     void ignoresCacheWhenQueryChanges() throws IOException {
@@ -126,8 +126,8 @@ class DesiredStateTest {
     }
 
     /**
-     * A read with an outdated configuration must not discard the cached instances. Such a read
-     * happens when the configuration is replaced in the middle of a reconciliation pass.
+     * A read with an outdated configuration must not discard the cached instances. Such a read happens when the
+     * configuration is replaced in the middle of a reconciliation pass.
      */
     @Test
     void readWithOutdatedConfigKeepsCachedInstances() {
@@ -164,8 +164,7 @@ class DesiredStateTest {
                 // A response that ACLs have filtered is applied, and then counts as a failure.
                 state.applyResponse(web, draining(1), 7);
                 state.recordFailure(web, AGENT, "denied", false);
-                assertThat(state.view(web).queryFailingSince())
-                        .isEqualTo(second < 10 ? null : start);
+                assertThat(state.view(web).queryFailingSince()).isEqualTo(second < 10 ? null : start);
                 clock.advance(Duration.ofSeconds(1));
             }
             state.recordSuccess(web);
@@ -175,15 +174,14 @@ class DesiredStateTest {
 
     @Test
     void startsEmptyWhenFileIsCorrupt() throws IOException {
-        for (String text :
-                List.of(
-                        "",
-                        "{",
-                        "[]",
-                        "{\"Services\": [7]}",
-                        "{\"Services\": [null]}",
-                        "{\"Services\": [{\"Key\": \"web\"}]}",
-                        "{\"Services\": [{\"Key\": \"web\", \"State\": {\"Query\": \"/v1/health/service/web\", \"Instances\": [{\"Address\": \"x\\ny\", \"Port\": 80}]}}]}")) {
+        for (String text : List.of(
+                "",
+                "{",
+                "[]",
+                "{\"Services\": [7]}",
+                "{\"Services\": [null]}",
+                "{\"Services\": [{\"Key\": \"web\"}]}",
+                "{\"Services\": [{\"Key\": \"web\", \"State\": {\"Query\": \"/v1/health/service/web\", \"Instances\": [{\"Address\": \"x\\ny\", \"Port\": 80}]}}]}")) {
             Files.writeString(directory.resolve("last-good.json"), text);
             assertThat(open().instances(service("")).orElse(List.of())).as(text).isEmpty();
         }
@@ -212,32 +210,25 @@ class DesiredStateTest {
     }
 
     /**
-     * When many instances are deregistered together, the removals can arrive in several responses.
-     * If no instance is left, the fallback must include all of the recently removed instances, not
-     * only the last one.
+     * When many instances are deregistered together, the removals can arrive in several responses. If no instance is
+     * left, the fallback must include all of the recently removed instances, not only the last one.
      */
     @Test
     void keepsAllInstancesThatDisappearTogether() {
         ServiceConfig service = service("");
         DesiredState state = open();
-        List<DesiredServer> all =
-                List.of(
-                        passing(1).instances().getFirst(),
-                        passing(2).instances().getFirst(),
-                        passing(3).instances().getFirst());
-        state.applyResponse(
-                service, new HealthResponse(all, Set.of(), Set.of(), Set.of(), List.of()), 7);
+        List<DesiredServer> all = List.of(
+                passing(1).instances().getFirst(),
+                passing(2).instances().getFirst(),
+                passing(3).instances().getFirst());
+        state.applyResponse(service, new HealthResponse(all, Set.of(), Set.of(), Set.of(), List.of()), 7);
         clock.advance(Duration.ofSeconds(11));
-        state.applyResponse(
-                service,
-                new HealthResponse(all.subList(0, 2), Set.of(), Set.of(), Set.of(), List.of()),
-                7);
+        state.applyResponse(service, new HealthResponse(all.subList(0, 2), Set.of(), Set.of(), Set.of(), List.of()), 7);
         clock.advance(Duration.ofSeconds(11));
         state.applyResponse(service, passing(2), 7);
         assertThat(state.instances(service)).contains(passing(2).instances());
         state.applyResponse(service, NONE, 7);
-        assertThat(state.instances(service).orElseThrow())
-                .containsExactlyInAnyOrderElementsOf(all.subList(0, 2));
+        assertThat(state.instances(service).orElseThrow()).containsExactlyInAnyOrderElementsOf(all.subList(0, 2));
         state.applyResponse(service, passing(4), 7);
         assertThat(state.instances(service)).contains(passing(4).instances());
     }
@@ -266,8 +257,8 @@ class DesiredStateTest {
     }
 
     /**
-     * An instance must be dropped when it stops matching the selectors, as a former database
-     * primary does when it loses its tag.
+     * An instance must be dropped when it stops matching the selectors, as a former database primary does when it loses
+     * its tag.
      */
     @Test
     void dropsInstanceThatNoLongerMatchesSelectors() {
@@ -277,9 +268,7 @@ class DesiredStateTest {
         assertThat(state.instances(service(""))).contains(List.of());
     }
 
-    /**
-     * The index goes backward when the registry's servers are replaced or restored from a snapshot.
-     */
+    /** The index goes backward when the registry's servers are replaced or restored from a snapshot. */
     @Test
     void keepsInstancesWhenIndexGoesBackward() throws IOException {
         DesiredState state = open();
@@ -320,9 +309,8 @@ class DesiredStateTest {
     }
 
     /**
-     * Deregistered instances must be dropped even if most services lose their instances at the same
-     * time, as happens when a node is drained. Other processes may reuse the ports of those
-     * instances.
+     * Deregistered instances must be dropped even if most services lose their instances at the same time, as happens
+     * when a node is drained. Other processes may reuse the ports of those instances.
      */
     @Test
     void dropsInstancesWhenMostServicesAreDeregistered() {
@@ -344,14 +332,13 @@ class DesiredStateTest {
         DesiredState state = open();
         state.applyResponse(service(""), passing(1), 7);
         state.applyResponse(service(""), failing(1), 8);
-        assertThat(state.applyResponse(service("shop", ""), passing(1), 9))
-                .containsExactly("web", "shop");
+        assertThat(state.applyResponse(service("shop", ""), passing(1), 9)).containsExactly("web", "shop");
         assertThat(state.instances(service(""))).contains(List.of());
     }
 
     /**
-     * The service {@code web} has had an address for some time when {@code shop} gets it too.
-     * Later, the instance of {@code web} fails.
+     * The service {@code web} has had an address for some time when {@code shop} gets it too. Later, the instance of
+     * {@code web} fails.
      */
     @ParameterizedTest
     @CsvSource({
@@ -413,8 +400,7 @@ class DesiredStateTest {
 
     @Test
     void dropsCriticalInstancesOnlyForHealthyBackup() {
-        String text =
-                """
+        String text = """
                 frontends: {f: {bind: ":80"}}
                 publish: [{tag: t, frontend: f, host: "{name}.org", backup: dc2}]
                 services:
@@ -435,13 +421,7 @@ class DesiredStateTest {
         assertThat(state.views(services))
                 .filteredOn(view -> !view.instances().isEmpty())
                 .extracting(view -> view.service().key())
-                .containsExactly(
-                        "near",
-                        "web",
-                        "web-dc2",
-                        "explicit",
-                        "f:t:NAME.org:web",
-                        "f:t:NAME.org:web:dc2");
+                .containsExactly("near", "web", "web-dc2", "explicit", "f:t:NAME.org:web", "f:t:NAME.org:web:dc2");
 
         services.stream()
                 .filter(service -> service.key().endsWith("dc2"))
@@ -468,7 +448,8 @@ class DesiredStateTest {
     @Test
     void savedListAtEndOfBackupChainCountsAfterRestart() throws IOException {
         String text = "services: {near: {bind: ':80', backup: web}, web: {backup: dc2}}";
-        List<ServiceConfig> chain = ConfigReader.parse(Path.of("/in.yaml"), text).services();
+        List<ServiceConfig> chain =
+                ConfigReader.parse(Path.of("/in.yaml"), text).services();
         DesiredState state = open();
         state.applyResponse(chain.get(0), passing(1), 7);
         state.applyResponse(chain.get(1), NONE, 7);
@@ -481,10 +462,7 @@ class DesiredStateTest {
         assertThat(restarted.views(chain).getFirst().instances()).isEmpty();
     }
 
-    /**
-     * A new instance is critical until its first check passes, so it must not be used as a
-     * fallback.
-     */
+    /** A new instance is critical until its first check passes, so it must not be used as a fallback. */
     @Test
     void doesNotFallBackToInstanceThatWasNeverHealthy() {
         DesiredState state = open();

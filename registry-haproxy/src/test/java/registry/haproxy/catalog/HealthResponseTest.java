@@ -26,8 +26,7 @@ import registry.haproxy.render.Rendering;
 class HealthResponseTest {
 
     private static ControllerConfig config(String extra) {
-        return ConfigReader.parse(
-                Path.of("/in.yaml"), "services:\n  web:\n    bind: :80\n" + extra.indent(4));
+        return ConfigReader.parse(Path.of("/in.yaml"), "services:\n  web:\n    bind: :80\n" + extra.indent(4));
     }
 
     private static HealthResponse parse(String extra, String... entries) throws IOException {
@@ -65,11 +64,7 @@ class HealthResponseTest {
             list.append(list.isEmpty() ? "" : ",")
                     .append("{\"CheckID\":\"" + parts[0] + "\",\"Status\":\"" + parts[1] + "\"}");
         }
-        return entry(
-                id,
-                "10.0.0.1",
-                "80",
-                ",\"Weights\":{\"Passing\":7,\"Warning\":2}},\"Checks\":[" + list + "]");
+        return entry(id, "10.0.0.1", "80", ",\"Weights\":{\"Passing\":7,\"Warning\":2}},\"Checks\":[" + list + "]");
     }
 
     @Test
@@ -82,12 +77,13 @@ class HealthResponseTest {
     }
 
     /**
-     * The {@code port} setting is needed when a service registers a different port than the one to
-     * proxy. For example, Consul servers register their RPC port, not their HTTP port.
+     * The {@code port} setting is needed when a service registers a different port than the one to proxy. For example,
+     * Consul servers register their RPC port, not their HTTP port.
      */
     @Test
     void configuredPortOverridesRegisteredPort() throws IOException {
-        assertThat(parse("port: 8500", plain("a", "", "8300"), plain("b", "::1", "0")).instances())
+        assertThat(parse("port: 8500", plain("a", "", "8300"), plain("b", "::1", "0"))
+                        .instances())
                 .extracting(m -> m.endpoint().toString())
                 .containsExactly("10.0.0.9:8500", "[0:0:0:0:0:0:0:1]:8500");
     }
@@ -126,29 +122,15 @@ class HealthResponseTest {
                 "1::2::3"
             })
     void skipsInstanceWithInvalidAddress(String address) throws IOException {
-        HealthResponse response =
-                parse("", plain("bad", address, "80"), plain("good", "10.0.0.1", "80"));
+        HealthResponse response = parse("", plain("bad", address, "80"), plain("good", "10.0.0.1", "80"));
         assertThat(response.instances()).extracting(DesiredServer::name).containsExactly("n1/good");
         assertThat(response.skipped()).extracting(SkippedInstance::name).containsExactly("n1/bad");
     }
 
     @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "0",
-                "-1",
-                "65536",
-                "99999",
-                "4294967376",
-                "80.5",
-                "\"80\"",
-                "null",
-                "[]",
-                "1e3"
-            })
+    @ValueSource(strings = {"0", "-1", "65536", "99999", "4294967376", "80.5", "\"80\"", "null", "[]", "1e3"})
     void skipsInstanceWithInvalidPort(String port) throws IOException {
-        HealthResponse response =
-                parse("", plain("bad", "10.0.0.1", port), plain("good", "10.0.0.2", "80"));
+        HealthResponse response = parse("", plain("bad", "10.0.0.1", port), plain("good", "10.0.0.2", "80"));
         assertThat(response.instances()).extracting(DesiredServer::name).containsExactly("n1/good");
         assertThat(response.skipped()).extracting(SkippedInstance::name).containsExactly("n1/bad");
     }
@@ -156,8 +138,7 @@ class HealthResponseTest {
     /** The entry has the form of Consul's response, and a field that no version has yet. */
     @Test
     void readsResponseOfConsulOrNewerAgent() throws IOException {
-        String entry =
-                """
+        String entry = """
                 {"Node":{"ID":"","Node":"n1","Address":"10.0.0.9","TaggedAddresses":null,"Meta":null},
                  "Service":{"ID":"a","Service":"web","Tags":null,"Address":"","Meta":null,"Port":80,
                    "Weights":{"Passing":1,"Warning":1},"Proxy":{"MeshGateway":{},"Expose":{}},
@@ -174,14 +155,9 @@ class HealthResponseTest {
     @Test
     void deduplicatesByEndpointNotById() throws IOException {
         HealthResponse response =
-                parse(
-                        "",
-                        plain("a", "10.0.0.1", "80"),
-                        plain("a", "10.0.0.2", "80"),
-                        plain("b", "10.0.0.1", "80"));
+                parse("", plain("a", "10.0.0.1", "80"), plain("a", "10.0.0.2", "80"), plain("b", "10.0.0.1", "80"));
         assertThat(response.instances()).hasSize(2);
-        assertThat(response.skipped())
-                .containsExactly(new SkippedInstance("n1/b", "same address and port as n1/a"));
+        assertThat(response.skipped()).containsExactly(new SkippedInstance("n1/b", "same address and port as n1/a"));
     }
 
     @Test
@@ -191,11 +167,7 @@ class HealthResponseTest {
 
     @Test
     void checkStatusDeterminesEligibilityAndWeight() throws IOException {
-        String[] entries = {
-            checked("w", "c=warning"),
-            checked("c", "c=critical"),
-            checked("x", "c=passing", "d=odd")
-        };
+        String[] entries = {checked("w", "c=warning"), checked("c", "c=critical"), checked("x", "c=passing", "d=odd")};
         assertThat(parse("", entries).instances()).isEmpty();
         HealthResponse warning = parse("health: warning", entries);
         assertThat(warning.instances())
@@ -211,11 +183,10 @@ class HealthResponseTest {
 
     @Test
     void drainsInstanceInMaintenance() throws IOException {
-        HealthResponse response =
-                parse(
-                        "",
-                        checked("m", "_service_maintenance:m=critical"),
-                        checked("n", "_node_maintenance=critical", "c=critical"));
+        HealthResponse response = parse(
+                "",
+                checked("m", "_service_maintenance:m=critical"),
+                checked("n", "_node_maintenance=critical", "c=critical"));
         assertThat(response.instances())
                 .extracting(DesiredServer::name, DesiredServer::draining)
                 .containsExactly(org.assertj.core.groups.Tuple.tuple("n1/m", true));
@@ -223,14 +194,14 @@ class HealthResponseTest {
 
     @Test
     void keepsOnlyIdAndStatusOfChecks() throws IOException {
-        String body =
-                """
+        String body = """
                 [{"Node": {}, "Service": {"Tags": ["a"]}, "Checks": [
                   {"CheckID": "c", "Output": "x", "ServiceTags": ["a"], "Definition": {}, "Status": "passing"}]}]
                 """;
 
-        var entry =
-                HealthEntries.parse(body.getBytes(StandardCharsets.UTF_8)).readable().getFirst();
+        var entry = HealthEntries.parse(body.getBytes(StandardCharsets.UTF_8))
+                .readable()
+                .getFirst();
 
         assertThat(entry.service().tags()).containsExactly("a");
         assertThat(entry.checks())
@@ -246,8 +217,7 @@ class HealthResponseTest {
     }
 
     /**
-     * A registration must not add lines to the generated file. Only its address and numeric values
-     * may appear there.
+     * A registration must not add lines to the generated file. Only its address and numeric values may appear there.
      */
     @Test
     @Tag("verify")
@@ -255,14 +225,11 @@ class HealthResponseTest {
         long seed = Long.getLong("registry.seed", 1);
         var random = new SplittableRandom(seed);
         var renderer = new ConfigRenderer(config(""));
-        long lines =
-                Rendering.render(renderer, 1, Map.of("web", List.of(Optional.empty())))
-                        .lines()
-                        .count();
-        Pattern server =
-                Pattern.compile(
-                        " {4}server srv1 ([0-9.]+|\\[[0-9a-f:]+\\]):[0-9]+ id 1 weight [0-9]+"
-                                + " check inter 500ms fastinter 100ms fall 5 rise 2");
+        long lines = Rendering.render(renderer, 1, Map.of("web", List.of(Optional.empty())))
+                .lines()
+                .count();
+        Pattern server = Pattern.compile(" {4}server srv1 ([0-9.]+|\\[[0-9a-f:]+\\]):[0-9]+ id 1 weight [0-9]+"
+                + " check inter 500ms fastinter 100ms fall 5 rise 2");
         String[] fragments = {
             "10.0.0.1",
             "::1",
@@ -292,16 +259,13 @@ class HealthResponseTest {
             for (int remaining = random.nextInt(1, 5); remaining > 0; remaining--) {
                 text.append(fragments[random.nextInt(fragments.length)]);
             }
-            String port =
-                    Long.toString(random.nextInt(4) == 0 ? random.nextLong(-70000, 140000) : 80);
+            String port = Long.toString(random.nextInt(4) == 0 ? random.nextLong(-70000, 140000) : 80);
             HealthResponse response = parse("", plain(text.toString(), text.toString(), port));
             assertThat(response.instances().size() + response.skipped().size())
                     .as("seed %d: %s", seed, text)
                     .isEqualTo(1);
             for (DesiredServer desiredServer : response.instances()) {
-                String file =
-                        Rendering.render(
-                                renderer, 1, Map.of("web", List.of(Optional.of(desiredServer))));
+                String file = Rendering.render(renderer, 1, Map.of("web", List.of(Optional.of(desiredServer))));
                 assertThat(file.lines().count()).isEqualTo(lines);
                 assertThat(file.lines().filter(line -> line.startsWith("    server srv")))
                         .as("seed %d", seed)
@@ -339,18 +303,15 @@ class HealthResponseTest {
     @ValueSource(strings = {"", "0", "65536", "080", "+80", "80 check", "80\n", "٨٠", "http"})
     void skipsInstanceWithInvalidMetaPort(String port) throws IOException {
         String meta = ",\"Meta\":{\"admin\":%s}},\"Checks\":[]";
-        HealthResponse response =
-                parse(
-                        "port_from_meta: admin",
-                        entry("bad", "10.0.0.1", "80", meta.formatted(StubRegistry.json(port))),
-                        plain("missing", "10.0.0.2", "80"),
-                        entry("good", "10.0.0.3", "0", meta.formatted("\"9090\"")));
+        HealthResponse response = parse(
+                "port_from_meta: admin",
+                entry("bad", "10.0.0.1", "80", meta.formatted(StubRegistry.json(port))),
+                plain("missing", "10.0.0.2", "80"),
+                entry("good", "10.0.0.3", "0", meta.formatted("\"9090\"")));
         assertThat(response.instances())
                 .extracting(instance -> instance.endpoint().toString())
                 .containsExactly("10.0.0.3:9090");
-        assertThat(response.skipped())
-                .extracting(SkippedInstance::name)
-                .containsExactly("n1/bad", "n1/missing");
+        assertThat(response.skipped()).extracting(SkippedInstance::name).containsExactly("n1/bad", "n1/missing");
     }
 
     @Test
@@ -382,45 +343,36 @@ class HealthResponseTest {
 
     @Test
     void choosesNoOtherWriterWhenItsNameDoesNotResolve() throws IOException {
-        HealthResponse response =
-                parse(
-                        "single_writer: true\nhostnames: true",
-                        candidate("writer", "unknown.example", 1, 1),
-                        candidate("standby", "10.0.0.1", 2, 2));
+        HealthResponse response = parse(
+                "single_writer: true\nhostnames: true",
+                candidate("writer", "unknown.example", 1, 1),
+                candidate("standby", "10.0.0.1", 2, 2));
         assertThat(response.instances()).isEmpty();
     }
 
     @Test
     void servesEveryAddressOfANameButOnlyTheLowestAsWriter() throws IOException {
         HealthEntries entries =
-                HealthEntries.parse(
-                        ("[" + candidate("a", "db.example", 1, 1) + "]")
-                                .getBytes(StandardCharsets.UTF_8));
-        HostAddresses addresses =
-                HostAddresses.NONE
-                        .afterAnswer(List.of(InetAddress.ofLiteral("10.0.0.1")))
-                        .afterAnswer(
-                                List.of(
-                                        InetAddress.ofLiteral("10.0.0.3"),
-                                        InetAddress.ofLiteral("10.0.0.2")))
-                        .afterFailure();
+                HealthEntries.parse(("[" + candidate("a", "db.example", 1, 1) + "]").getBytes(StandardCharsets.UTF_8));
+        HostAddresses addresses = HostAddresses.NONE
+                .afterAnswer(List.of(InetAddress.ofLiteral("10.0.0.1")))
+                .afterAnswer(List.of(InetAddress.ofLiteral("10.0.0.3"), InetAddress.ofLiteral("10.0.0.2")))
+                .afterFailure();
         Map<String, HostAddresses> resolved = Map.of("db.example", addresses);
 
         HealthResponse all =
-                HealthResponse.of(
-                        entries, config("hostnames: true").services().getFirst(), resolved);
+                HealthResponse.of(entries, config("hostnames: true").services().getFirst(), resolved);
         assertThat(all.instances())
                 .extracting(server -> server.endpoint() + " " + server.weight())
                 .containsExactly("10.0.0.1:80 0", "10.0.0.2:80 1", "10.0.0.3:80 1");
         assertThat(all.unresolved()).containsExactly("db.example");
-        assertThat(
-                        HealthResponse.of(
-                                        entries,
-                                        config("hostnames: true\nsingle_writer: true")
-                                                .services()
-                                                .getFirst(),
-                                        resolved)
-                                .instances())
+        assertThat(HealthResponse.of(
+                                entries,
+                                config("hostnames: true\nsingle_writer: true")
+                                        .services()
+                                        .getFirst(),
+                                resolved)
+                        .instances())
                 .extracting(server -> server.endpoint().toString())
                 .containsExactly("10.0.0.2:80");
 

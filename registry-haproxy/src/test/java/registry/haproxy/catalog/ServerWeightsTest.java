@@ -40,10 +40,7 @@ class ServerWeightsTest {
     }
 
     private List<Integer> weights(List<Subset> split, Set<Endpoint> down) {
-        return ServerWeights.assign(
-                        instances,
-                        split,
-                        endpoint -> down.contains(endpoint) ? Health.FAILED : Health.UP)
+        return ServerWeights.assign(instances, split, endpoint -> down.contains(endpoint) ? Health.FAILED : Health.UP)
                 .served()
                 .stream()
                 .map(DesiredServer::weight)
@@ -73,14 +70,9 @@ class ServerWeightsTest {
             Health stableHealth, Health zeroHealth, boolean isServed) {
         DesiredServer stable = add(0, 1);
         add(1, 1);
-        ServerWeights.Result result =
-                ServerWeights.assign(
-                        instances,
-                        split(0),
-                        endpoint -> endpoint.equals(stable.endpoint()) ? stableHealth : zeroHealth);
-        assertThat(result.served())
-                .hasSize(isServed ? 2 : 1)
-                .allMatch(DesiredServer::takesRequests);
+        ServerWeights.Result result = ServerWeights.assign(
+                instances, split(0), endpoint -> endpoint.equals(stable.endpoint()) ? stableHealth : zeroHealth);
+        assertThat(result.served()).hasSize(isServed ? 2 : 1).allMatch(DesiredServer::takesRequests);
         assertThat(result.withheld()).hasSize(isServed ? 0 : 1);
     }
 
@@ -104,11 +96,8 @@ class ServerWeightsTest {
             instances.clear();
             Set<Endpoint> down = new HashSet<>();
             for (int subset = 0; subset < 3; subset++) {
-                for (int count = random.nextInt(random.nextBoolean() ? 4 : 200);
-                        count > 0;
-                        count--) {
-                    DesiredServer instance =
-                            add(subset, random.nextBoolean() ? 1 : random.nextInt(1, 2000));
+                for (int count = random.nextInt(random.nextBoolean() ? 4 : 200); count > 0; count--) {
+                    DesiredServer instance = add(subset, random.nextBoolean() ? 1 : random.nextInt(1, 2000));
                     if (random.nextInt(5) == 0) {
                         down.add(instance.endpoint());
                     }
@@ -132,7 +121,9 @@ class ServerWeightsTest {
                     assertThat(100 * actual[subset] / Arrays.stream(actual).sum())
                             .as("round %d, subset %d", round, subset)
                             .isCloseTo(
-                                    100 * expected[subset] / Arrays.stream(expected).sum(),
+                                    100
+                                            * expected[subset]
+                                            / Arrays.stream(expected).sum(),
                                     within(0.5));
                 }
             }

@@ -43,7 +43,9 @@ class ServiceWatchTest {
     private final Queue<String> queries = new ConcurrentLinkedQueue<>();
     private ServiceConfig service = service("tags: [a]");
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private DesiredState desired;
     private Thread thread;
 
@@ -68,38 +70,31 @@ class ServiceWatchTest {
     /**
      * Starts a fake agent that sends the given responses in order and then stops responding.
      *
-     * @param responses each has the form {@code index} or {@code status/index}. The default status
-     *     is 200, and the index {@code none} omits the {@code X-Consul-Index} header.
+     * @param responses each has the form {@code index} or {@code status/index}. The default status is 200, and the
+     *     index {@code none} omits the {@code X-Consul-Index} header.
      */
     private URI agent(String... responses) throws IOException {
-        var server =
-                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        var server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
         Queue<String> remaining = new ConcurrentLinkedQueue<>(Arrays.asList(responses));
-        server.createContext(
-                "/",
-                exchange -> {
-                    queries.add(exchange.getRequestURI().getRawQuery());
-                    String response = remaining.poll();
-                    if (response == null) {
-                        return;
-                    }
-                    String[] parts = response.split("/");
-                    String index = parts[parts.length - 1];
-                    if (!index.equals("none")) {
-                        exchange.getResponseHeaders().set("X-Consul-Index", index);
-                    }
-                    byte[] body =
-                            """
+        server.createContext("/", exchange -> {
+            queries.add(exchange.getRequestURI().getRawQuery());
+            String response = remaining.poll();
+            if (response == null) {
+                return;
+            }
+            String[] parts = response.split("/");
+            String index = parts[parts.length - 1];
+            if (!index.equals("none")) {
+                exchange.getResponseHeaders().set("X-Consul-Index", index);
+            }
+            byte[] body = """
                             [{"Node":{"Node":"n"},"Service":{"ID":"%s","Address":"10.0.0.1","Port":80}}]\
-                            """
-                                    .formatted(response)
-                                    .getBytes(StandardCharsets.UTF_8);
-                    exchange.sendResponseHeaders(
-                            parts.length == 2 ? Integer.parseInt(parts[0]) : 200, body.length);
-                    exchange.getResponseBody().write(body);
-                    exchange.close();
-                });
+                            """.formatted(response).getBytes(StandardCharsets.UTF_8);
+            exchange.sendResponseHeaders(parts.length == 2 ? Integer.parseInt(parts[0]) : 200, body.length);
+            exchange.getResponseBody().write(body);
+            exchange.close();
+        });
         server.start();
         opened.add(() -> server.stop(0));
         return URI.create("http://127.0.0.1:" + server.getAddress().getPort());
@@ -107,18 +102,15 @@ class ServiceWatchTest {
 
     /** Starts a fake agent whose reply depends on the request's path and query. */
     private URI agent(Function<String, Reply> replies) throws IOException {
-        var server =
-                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-        server.createContext(
-                "/",
-                exchange -> {
-                    Reply reply = replies.apply(exchange.getRequestURI().toString());
-                    byte[] body = reply.body().getBytes(StandardCharsets.UTF_8);
-                    exchange.getResponseHeaders().set("X-Consul-Index", "" + reply.index());
-                    exchange.sendResponseHeaders(reply.status(), body.length);
-                    exchange.getResponseBody().write(body);
-                    exchange.close();
-                });
+        var server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext("/", exchange -> {
+            Reply reply = replies.apply(exchange.getRequestURI().toString());
+            byte[] body = reply.body().getBytes(StandardCharsets.UTF_8);
+            exchange.getResponseHeaders().set("X-Consul-Index", "" + reply.index());
+            exchange.sendResponseHeaders(reply.status(), body.length);
+            exchange.getResponseBody().write(body);
+            exchange.close();
+        });
         server.start();
         opened.add(() -> server.stop(0));
         return URI.create("http://127.0.0.1:" + server.getAddress().getPort());
@@ -129,8 +121,7 @@ class ServiceWatchTest {
         return """
         [{"Node":{"Node":"n"},"Service":{"ID":"w","Address":"10.0.0.1","Port":80},
           "Checks":[{"CheckID":"%s","Status":"%s"}]}]
-        """
-                .formatted(criticalCheck, criticalCheck.isEmpty() ? "passing" : "critical");
+        """.formatted(criticalCheck, criticalCheck.isEmpty() ? "passing" : "critical");
     }
 
     /** Returns a watch that runs only when the test calls {@link ServiceWatch#queryOnce}. */
@@ -138,8 +129,7 @@ class ServiceWatchTest {
         var client = new RegistryClient(agent, null);
         opened.add(client);
         desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
-        return new ServiceWatch(
-                List.of(client), service, Duration.ofSeconds(30), desired, _ -> {}, Clock.SYSTEM);
+        return new ServiceWatch(List.of(client), service, Duration.ofSeconds(30), desired, _ -> {}, Clock.SYSTEM);
     }
 
     private void startWatch(Duration wait, URI... agents) {
@@ -155,7 +145,9 @@ class ServiceWatchTest {
     }
 
     private List<String> indexes() {
-        return queries.stream().map(query -> query.replaceAll(".*index=(\\d+)", "$1")).toList();
+        return queries.stream()
+                .map(query -> query.replaceAll(".*index=(\\d+)", "$1"))
+                .toList();
     }
 
     private void awaitIndexes(String... indexes) {
@@ -180,10 +172,7 @@ class ServiceWatchTest {
 
     /** Each error of the backup's query lasts for a minute. */
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     datacenter: dc2 | No cluster leader                                  | true
                     datacenter: dc2 | Remote DC has no server; No cluster leader         | false
                     datacenter: dc2 | Remote DC has no server                            | false
@@ -193,10 +182,11 @@ class ServiceWatchTest {
                     datacenter: any | No cluster leader                                  | false
                     service: local  | No cluster leader                                  | false
                     """)
-    void staysOnBackupOnlyWhileItsDatacenterReportsNoLeader(
-            String selector, String errors, boolean staysOnBackup) throws Exception {
+    void staysOnBackupOnlyWhileItsDatacenterReportsNoLeader(String selector, String errors, boolean staysOnBackup)
+            throws Exception {
         String text = "services: {web: {bind: ':80', backup: far}, far: {" + selector + "}}";
-        List<ServiceConfig> chain = ConfigReader.parse(Path.of("/in.yaml"), text).services();
+        List<ServiceConfig> chain =
+                ConfigReader.parse(Path.of("/in.yaml"), text).services();
         ServiceConfig main = chain.getFirst();
         ServiceConfig backup = chain.getLast();
         var clock = new VirtualClock();
@@ -205,14 +195,7 @@ class ServiceWatchTest {
         var client = new RegistryClient(agent(_ -> reply.get()), null);
         opened.add(client);
         Function<ServiceConfig, ServiceWatch> watch =
-                each ->
-                        new ServiceWatch(
-                                List.of(client),
-                                each,
-                                Duration.ofSeconds(30),
-                                desired,
-                                _ -> {},
-                                Clock.SYSTEM);
+                each -> new ServiceWatch(List.of(client), each, Duration.ofSeconds(30), desired, _ -> {}, Clock.SYSTEM);
         watch.apply(main).queryOnce();
         reply.set(new Reply(200, 6, instance("http")));
         watch.apply(main).queryOnce();
@@ -236,7 +219,8 @@ class ServiceWatchTest {
     void outdatedBackupCountsAgainOnlyAfterSuccessfulQuery(
             int unreachableSeconds, boolean isAgentDown, boolean staysOnBackup) throws Exception {
         String text = "services: {web: {bind: ':80', backup: far}, far: {datacenter: dc2}}";
-        List<ServiceConfig> chain = ConfigReader.parse(Path.of("/in.yaml"), text).services();
+        List<ServiceConfig> chain =
+                ConfigReader.parse(Path.of("/in.yaml"), text).services();
         ServiceConfig main = chain.getFirst();
         ServiceConfig backup = chain.getLast();
         var clock = new VirtualClock();
@@ -279,14 +263,8 @@ class ServiceWatchTest {
         assertThat(desired.view(service).queryFailingSince()).isNotNull();
 
         try (var client = new RegistryClient(agent, null);
-                var watch =
-                        new ServiceWatch(
-                                List.of(client),
-                                service,
-                                Duration.ofSeconds(1),
-                                desired,
-                                _ -> {},
-                                Clock.SYSTEM)) {
+                var watch = new ServiceWatch(
+                        List.of(client), service, Duration.ofSeconds(1), desired, _ -> {}, Clock.SYSTEM)) {
             watch.queryOnce();
         }
 
@@ -316,28 +294,22 @@ class ServiceWatchTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void filteredResponseRemovesInstanceOnlyIfTokenCanReadIt(boolean canRead) throws IOException {
-        String entries =
-                """
+        String entries = """
                 [{"Node":{"Node":"n"},"Service":{"ID":"db","Address":"10.0.0.1","Port":80}}]
                 """;
         var hasMoved = new AtomicBoolean();
-        var server =
-                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-        server.createContext(
-                "/",
-                exchange -> {
-                    String uri = exchange.getRequestURI().toString();
-                    String text =
-                            uri.contains("tag=a") && hasMoved.getAndSet(true) ? "[]" : entries;
-                    byte[] body =
-                            (uri.endsWith("/authorize") ? "[{\"Allow\":" + canRead + "}]" : text)
-                                    .getBytes(StandardCharsets.UTF_8);
-                    exchange.getResponseHeaders().set("X-Consul-Index", "5");
-                    exchange.getResponseHeaders().set("X-Consul-Results-Filtered-By-ACLs", "true");
-                    exchange.sendResponseHeaders(200, body.length);
-                    exchange.getResponseBody().write(body);
-                    exchange.close();
-                });
+        var server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext("/", exchange -> {
+            String uri = exchange.getRequestURI().toString();
+            String text = uri.contains("tag=a") && hasMoved.getAndSet(true) ? "[]" : entries;
+            byte[] body = (uri.endsWith("/authorize") ? "[{\"Allow\":" + canRead + "}]" : text)
+                    .getBytes(StandardCharsets.UTF_8);
+            exchange.getResponseHeaders().set("X-Consul-Index", "5");
+            exchange.getResponseHeaders().set("X-Consul-Results-Filtered-By-ACLs", "true");
+            exchange.sendResponseHeaders(200, body.length);
+            exchange.getResponseBody().write(body);
+            exchange.close();
+        });
         server.start();
         opened.add(() -> server.stop(0));
 
@@ -345,14 +317,13 @@ class ServiceWatchTest {
                 Duration.ofSeconds(30),
                 URI.create("http://127.0.0.1:" + server.getAddress().getPort()));
 
-        await().untilAsserted(() ->
-                assertThat(desired.view(service).error()).contains("lacks read permission"));
+        await().untilAsserted(() -> assertThat(desired.view(service).error()).contains("lacks read permission"));
         assertThat(desired.instances(service).orElseThrow()).hasSize(canRead ? 0 : 1);
     }
 
     /**
-     * The permission is restored between an empty response and the authorization request. That
-     * response has the extinction index, which can be lower or higher than the service's.
+     * The permission is restored between an empty response and the authorization request. That response has the
+     * extinction index, which can be lower or higher than the service's.
      */
     @ParameterizedTest
     @ValueSource(longs = {3, 9})
@@ -361,11 +332,7 @@ class ServiceWatchTest {
         var health = new AtomicReference<>(new Reply(200, 5, instance("")));
         var canRead = new AtomicBoolean();
         ServiceWatch watch =
-                newWatch(
-                        agent(uri ->
-                                uri.contains("/authorize")
-                                        ? decision(canRead.get())
-                                        : health.get()));
+                newWatch(agent(uri -> uri.contains("/authorize") ? decision(canRead.get()) : health.get()));
         watch.queryOnce();
         health.set(new Reply(200, hiddenIndex, "[]"));
         assertThatThrownBy(watch::queryOnce).hasMessageContaining("lacks read permission");
@@ -380,15 +347,11 @@ class ServiceWatchTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void lowerIndexIsDataLossUnlessQueriedDatacenterDeniesAccess(boolean isDenied)
-            throws Exception {
+    void lowerIndexIsDataLossUnlessQueriedDatacenterDeniesAccess(boolean isDenied) throws Exception {
         service = service("datacenter: dc2");
         var health = new AtomicReference<>(new Reply(200, 5, instance("")));
-        URI agent =
-                agent(uri ->
-                        uri.contains("/authorize")
-                                ? decision(!(isDenied && uri.endsWith("?dc=dc2")))
-                                : health.get());
+        URI agent = agent(
+                uri -> uri.contains("/authorize") ? decision(!(isDenied && uri.endsWith("?dc=dc2"))) : health.get());
         ServiceWatch watch = newWatch(agent);
         watch.queryOnce();
 
@@ -421,21 +384,16 @@ class ServiceWatchTest {
             int code, String onEmpty, String criticalCheck, String expected) throws Exception {
         service = service("datacenter: any, on_empty: " + onEmpty);
         var any = new AtomicReference<>(new Reply(200, AnyDatacenter.index(5, code), instance("")));
-        URI agent =
-                agent(uri ->
-                        uri.contains("dc=any")
-                                ? any.get()
-                                : new Reply(200, 6, instance(criticalCheck)));
+        URI agent = agent(uri -> uri.contains("dc=any") ? any.get() : new Reply(200, 6, instance(criticalCheck)));
         ServiceWatch watch = newWatch(agent);
         watch.queryOnce();
 
         any.set(new Reply(500, 0, "Remote DC has no server currently reachable"));
 
         assertThatThrownBy(watch::queryOnce).hasMessageContaining("Remote DC");
-        assertThat(
-                        desired.view(service).instances().stream()
-                                .map(server -> server.draining() ? "draining" : "serving")
-                                .collect(Collectors.joining()))
+        assertThat(desired.view(service).instances().stream()
+                        .map(server -> server.draining() ? "draining" : "serving")
+                        .collect(Collectors.joining()))
                 .isEqualTo(expected);
         assertThat(desired.view(service).error()).as("warning about lost data").isNull();
     }
@@ -453,8 +411,8 @@ class ServiceWatchTest {
     }
 
     /**
-     * The watch must switch to the next agent if the current one freezes. A frozen agent keeps its
-     * connections open but never responds.
+     * The watch must switch to the next agent if the current one freezes. A frozen agent keeps its connections open but
+     * never responds.
      */
     @Test
     void failsOverWhenQueryTimesOut() throws IOException {

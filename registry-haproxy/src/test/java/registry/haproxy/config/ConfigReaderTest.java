@@ -18,8 +18,7 @@ class ConfigReaderTest {
 
     @Test
     void acceptsExampleConfiguration() {
-        ControllerConfig config =
-                ConfigReader.read(Path.of("src/main/dist/etc/registry-haproxy.yaml"));
+        ControllerConfig config = ConfigReader.read(Path.of("src/main/dist/etc/registry-haproxy.yaml"));
         assertThat(config.services()).hasSize(1);
         assertThat(config.haproxy().generated().global()).contains("user haproxy");
     }
@@ -27,11 +26,9 @@ class ConfigReaderTest {
     @Test
     void appliesDocumentedDefaults() {
         ControllerConfig config = ConfigReader.parse(YAML, "services:\n  web:\n    bind: :80\n");
-        assertThat(config.agents().addresses())
-                .containsExactly(URI.create("http://127.0.0.1:8500"));
+        assertThat(config.agents().addresses()).containsExactly(URI.create("http://127.0.0.1:8500"));
         assertThat(config.agents().waitTime()).isEqualTo(Duration.ofSeconds(30));
-        assertThat(config.haproxy().installation().config())
-                .isEqualTo(Path.of("/etc/haproxy/haproxy.cfg"));
+        assertThat(config.haproxy().installation().config()).isEqualTo(Path.of("/etc/haproxy/haproxy.cfg"));
         assertThat(config.haproxy().installation().masterSocket()).isNull();
         ServiceConfig web = config.services().getFirst();
         assertThat(web.service()).isEqualTo("web");
@@ -45,15 +42,13 @@ class ConfigReaderTest {
 
     @Test
     void readsJsonConfiguration() {
-        String json =
-                """
+        String json = """
                 {"agents": ["http://a:1", "http://b:2/"],
                  "services": {"db": {"service": "postgres", "tags": ["primary"], "mode": "tcp", "bind": [":5432", "[::1]:5432"],
                    "slots": 4, "on_empty": {"after": "5s"}, "check": {"rise": 3}, "health": "warning"}}}
                 """;
         ControllerConfig config = ConfigReader.parse(Path.of("/etc/in.json"), json);
-        assertThat(config.agents().addresses())
-                .containsExactly(URI.create("http://a:1"), URI.create("http://b:2"));
+        assertThat(config.agents().addresses()).containsExactly(URI.create("http://a:1"), URI.create("http://b:2"));
         ServiceConfig db = config.services().getFirst();
         assertThat(db.check().type()).isEqualTo(CheckType.TCP);
         assertThat(db.retention().onEmpty()).isEqualTo(Duration.ofSeconds(5));
@@ -64,15 +59,11 @@ class ConfigReaderTest {
     @Test
     void rejectsMultipleYamlDocuments() {
         assertThatThrownBy(() -> ConfigReader.parse(YAML, "services: {}\n---\nservices: {}\n"))
-                .hasMessage(
-                        "/etc/in.yaml:3: found a second document; the file must contain only one");
+                .hasMessage("/etc/in.yaml:3: found a second document; the file must contain only one");
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     services: {web: {bind: ':80', slotz: 3}}       | /etc/in.yaml:1: services.web.slotz: unknown key; valid keys are
                     services: {web: {bind: ':80', slots: many}}    | services.web.slots: expected a number from 1 to 4096, found "many"
                     services: {web: {bind: ':80', slots: 0}}       | services.web.slots: expected a number from 1 to 4096, found 0
@@ -137,8 +128,7 @@ class ConfigReaderTest {
 
     @Test
     void reportsAllErrorsWithLineNumbers() {
-        String text =
-                """
+        String text = """
                 services:
                   web:
                     bind: ":80"
@@ -166,13 +156,12 @@ class ConfigReaderTest {
     }
 
     /**
-     * The schema and the configuration records must stay in sync. The test reads a file that sets
-     * almost every key and verifies that the corresponding record components are populated.
+     * The schema and the configuration records must stay in sync. The test reads a file that sets almost every key and
+     * verifies that the corresponding record components are populated.
      */
     @Test
     void readsEverySchemaKey() {
-        String text =
-                """
+        String text = """
                 agents: ["unix:///run/a.sock", "https://a"]
                 agents_tls: {ca: ca.pem, certificate: a.pem, key: a.key, name: a, verify: required}
                 token: t
@@ -215,27 +204,20 @@ class ConfigReaderTest {
         ControllerConfig config = ConfigReader.parse(YAML, text);
         // Skip the generated backup service, which has no frontend or routes.
         String read = config.toString().replace(config.services().getLast().toString(), "");
-        assertThat(
-                        read.replaceAll("(template|portFromMeta|redirectHttps)=null, ", "")
-                                .replace("unpublishedServices=[]", ""))
+        assertThat(read.replaceAll("(template|portFromMeta|redirectHttps)=null, ", "")
+                        .replace("unpublishedServices=[]", ""))
                 .contains("certificate=/etc/c.pem", "ca=/c.pem", "listen=[::1]")
                 .doesNotContain("=null,", "=[]", "={}", "=,");
-        assertThat(config.services().getFirst().routes().getFirst().keys())
-                .containsExactly("a.example.org/p/");
+        assertThat(config.services().getFirst().routes().getFirst().keys()).containsExactly("a.example.org/p/");
         // The settings of a service are also stored, as part of the running structure.
         for (ServiceConfig service : config.services()) {
-            assertThat(
-                            ConfigReader.MAPPER.convertValue(
-                                    ConfigReader.MAPPER.valueToTree(service), ServiceConfig.class))
+            assertThat(ConfigReader.MAPPER.convertValue(ConfigReader.MAPPER.valueToTree(service), ServiceConfig.class))
                     .isEqualTo(service);
         }
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     in.yaml | token: "4711hush
                     in.yaml | token: "4711hush"x
                     in.yaml | token: [4711hush

@@ -23,8 +23,7 @@ import registry.haproxy.render.Rendering;
 class ConfigTemplateTest {
     @Test
     void reportsErrorsWithLineNumbers() {
-        String text =
-                """
+        String text = """
                 @global
                 @nothing
                 @servers
@@ -69,8 +68,7 @@ class ConfigTemplateTest {
 
     @Test
     void allowsSlotNamesInSectionWithoutServersDirective() {
-        String text =
-                """
+        String text = """
                 @global
                 backend db
                     # @servers db
@@ -92,22 +90,18 @@ class ConfigTemplateTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"frontend web", "defaults web", "backend web2", "# backend web"})
-    void otherSectionsNeedNoServersDirective(String section, @TempDir Path directory)
-            throws IOException {
+    void otherSectionsNeedNoServersDirective(String section, @TempDir Path directory) throws IOException {
         assertThat(readWithServiceWeb(directory, section).services()).hasSize(1);
     }
 
-    private static ControllerConfig readWithServiceWeb(Path directory, String template)
-            throws IOException {
+    private static ControllerConfig readWithServiceWeb(Path directory, String template) throws IOException {
         Files.writeString(directory.resolve("t"), template);
-        return ConfigReader.parse(
-                directory.resolve("in.yaml"), "{haproxy: {template: t}, services: {web: {}}}");
+        return ConfigReader.parse(directory.resolve("in.yaml"), "{haproxy: {template: t}, services: {web: {}}}");
     }
 
     @Test
     void sectionInheritsNamedDefaults() {
-        String text =
-                """
+        String text = """
                 defaults a
                     mode http
                 defaults b from a
@@ -126,9 +120,7 @@ class ConfigTemplateTest {
 
     @Test
     void haproxyAcceptsRenderedTemplate(@TempDir Path directory) throws IOException {
-        Files.writeString(
-                directory.resolve("haproxy.tmpl"),
-                """
+        Files.writeString(directory.resolve("haproxy.tmpl"), """
                 global
                     @global
                 defaults
@@ -144,20 +136,18 @@ class ConfigTemplateTest {
                     mode tcp
                     @servers db
                 """);
-        Path configFile =
-                Files.writeString(
-                        directory.resolve("in.yaml"),
-                        """
+        Path configFile = Files.writeString(directory.resolve("in.yaml"), """
                         haproxy: {config: haproxy.cfg, template: haproxy.tmpl, binary: "%s"}
                         services:
                           web: {bind: "127.0.0.1:10098"}
                           db: {bind: "127.0.0.1:10097", mode: tcp}
-                        """
-                                .formatted(RealHaproxy.binary()));
-        assertThat(HaproxyMain.execute("check", "-config", configFile.toString())).isZero();
+                        """.formatted(RealHaproxy.binary()));
+        assertThat(HaproxyMain.execute("check", "-config", configFile.toString()))
+                .isZero();
         // A service that the template does not mention gets a generated backend.
         Files.writeString(configFile, Files.readString(configFile) + "  more: {bind: ':1'}\n");
-        assertThat(HaproxyMain.execute("check", "-config", configFile.toString())).isZero();
+        assertThat(HaproxyMain.execute("check", "-config", configFile.toString()))
+                .isZero();
         var renderer = new ConfigRenderer(ConfigReader.read(configFile));
         assertThat(Rendering.render(renderer, 1, Map.of()).lines())
                 .containsOnlyOnce("backend web", "backend db", "backend more");

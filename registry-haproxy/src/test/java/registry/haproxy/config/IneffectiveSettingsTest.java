@@ -13,13 +13,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class IneffectiveSettingsTest {
-    @TempDir Path directory;
+    @TempDir
+    Path directory;
 
     @BeforeEach
     void writeTemplate() throws IOException {
-        Files.writeString(
-                directory.resolve("t"),
-                """
+        Files.writeString(directory.resolve("t"), """
                 global
                     maxconn 100
                 defaults
@@ -41,10 +40,7 @@ class IneffectiveSettingsTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     port: 1, port_from_meta: p                                 | port_from_meta
                     resolve_interval: 1s                                       | resolve_interval
                     check: {type: tcp, path: /health}                          | check.path
@@ -67,10 +63,7 @@ class IneffectiveSettingsTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     agents_tls: {ca: a}, services: {w: {bind: ':80'}}                            | agents_tls
                     haproxy: {template: t, max_connections: 10}, services: {w: {}}               | haproxy.max_connections
                     haproxy: {template: t, timeout: {client: 1s}}, services: {w: {}}             | haproxy.timeout

@@ -44,9 +44,7 @@ class PublishRuleTest {
         }
         List<String> names = backends(rules);
 
-        assertThat(names)
-                .doesNotHaveDuplicates()
-                .allMatch(name -> name.matches("([\\w.-]+:){3}shop"));
+        assertThat(names).doesNotHaveDuplicates().allMatch(name -> name.matches("([\\w.-]+:){3}shop"));
         assertThat(backends(rules.reversed())).isEqualTo(names.reversed());
     }
 }

@@ -37,8 +37,8 @@ import registry.haproxy.runtime.SlotChange;
 import registry.haproxy.runtime.Worker;
 
 /**
- * Runs plans against a simulated HAProxy, with random instance changes, edits, slow and failed
- * validations, slow writes, lost and failed reloads, and reloads by an operator.
+ * Runs plans against a simulated HAProxy, with random instance changes, edits, slow and failed validations, slow
+ * writes, lost and failed reloads, and reloads by an operator.
  */
 class PlanTest {
     private static final long SEED = Long.getLong("registry.seed", 1);
@@ -46,8 +46,7 @@ class PlanTest {
             IntStream.range(0, 3).mapToObj(PlanTest::renderer).toList();
 
     private final SplittableRandom random = new SplittableRandom(SEED);
-    private final Map<String, List<DesiredServer>> desired =
-            new HashMap<>(Map.of("web", List.of(), "db", List.of()));
+    private final Map<String, List<DesiredServer>> desired = new HashMap<>(Map.of("web", List.of(), "db", List.of()));
     private final Map<String, List<Slot>> servers = new HashMap<>();
     private final SlotHistory history = new SlotHistory();
     private ConfigRenderer renderer = EDITS.getFirst();
@@ -65,21 +64,18 @@ class PlanTest {
     private int lastEnabledWriter;
 
     private static ConfigRenderer renderer(int edit) {
-        String text =
-                """
+        String text = """
                 services:
                   web: {bind: ":80", backend: [retries %d]}
                   db: {bind: ":81", mode: tcp, single_writer: true}
                 """;
         return new ConfigRenderer(
-                ConfigReader.parse(Path.of("/in.yaml"), text.formatted(edit)),
-                HaproxyVersion.MIN_SUPPORTED);
+                ConfigReader.parse(Path.of("/in.yaml"), text.formatted(edit)), HaproxyVersion.MIN_SUPPORTED);
     }
 
     /** Returns an instance. Its port identifies it, and a later writer has a higher port. */
     private static DesiredServer instance(int port) {
-        return new DesiredServer(
-                new Endpoint(InetAddress.ofLiteral("10.0.0.1"), port), 1, false, "n/" + port);
+        return new DesiredServer(new Endpoint(InetAddress.ofLiteral("10.0.0.1"), port), 1, false, "n/" + port);
     }
 
     @Test
@@ -90,22 +86,18 @@ class PlanTest {
             String context = "pass %d with seed %d".formatted(pass, SEED);
             if (state.onDisk() != null) {
                 // Old servers stay while none of their successors has a slot.
-                List<Integer> expected =
-                        Stream.concat(
-                                        desired.get("web").stream()
-                                                .map(each -> each.endpoint().port()),
-                                        kept.stream())
-                                .toList();
+                List<Integer> expected = Stream.concat(
+                                desired.get("web").stream()
+                                        .map(each -> each.endpoint().port()),
+                                kept.stream())
+                        .toList();
                 assertThat(plan.files().layout().of("web").values())
                         .as(context)
                         .extracting(each -> each.endpoint().port())
                         .containsExactlyInAnyOrderElementsOf(expected);
             }
             List<Integer> writers = ports("db");
-            assertThat(writers)
-                    .as(context)
-                    .hasSizeLessThan(2)
-                    .allMatch(port -> port >= lastEnabledWriter);
+            assertThat(writers).as(context).hasSizeLessThan(2).allMatch(port -> port >= lastEnabledWriter);
         }
         assertThat(state.reloads()).isGreaterThan(5);
         assertThat(lastEnabledWriter).isGreaterThan(100);
@@ -117,10 +109,10 @@ class PlanTest {
         assertThat(pass(false).needsReload()).isFalse();
         desired.forEach((key, instances) -> {
             assertThat(ports(key))
-                    .containsExactlyInAnyOrderElementsOf(
-                            instances.stream().map(each -> each.endpoint().port()).toList());
-            assertThat(onDisk.layout().of(key).values())
-                    .containsExactlyInAnyOrderElementsOf(instances);
+                    .containsExactlyInAnyOrderElementsOf(instances.stream()
+                            .map(each -> each.endpoint().port())
+                            .toList());
+            assertThat(onDisk.layout().of(key).values()).containsExactlyInAnyOrderElementsOf(instances);
         });
     }
 
@@ -129,40 +121,23 @@ class PlanTest {
     void firstStartWaitsOnlyForConfiguredServices(String backup, String failing, boolean waits) {
         String text = "services: {web: {bind: ':80', backup: %s}, spare: {}}".formatted(backup);
         ControllerConfig config = ConfigReader.parse(Path.of("/in.yaml"), text);
-        List<View> views =
-                config.services().stream()
-                        .map(service -> view(service, !service.key().equals(failing), List.of()))
-                        .toList();
+        List<View> views = config.services().stream()
+                .map(service -> view(service, !service.key().equals(failing), List.of()))
+                .toList();
         var written = new ConfigWriter.Written(0, null, null);
         var seen = new Observation(null, null, true, false, null, written, null);
 
-        Plan plan =
-                new Planner(
-                                new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED),
-                                seen,
-                                state,
-                                history)
-                        .plan(views, true, now);
+        Plan plan = new Planner(new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED), seen, state, history)
+                .plan(views, true, now);
 
         assertThat(plan.problems())
                 .filteredOn(each -> each.contains("postponed"))
                 .hasSize(waits ? 1 : 0);
     }
 
-    private static View view(
-            ServiceConfig service, boolean isKnown, List<DesiredServer> instances) {
+    private static View view(ServiceConfig service, boolean isKnown, List<DesiredServer> instances) {
         Instant lastResponseAt = isKnown ? Instant.EPOCH : null;
-        return new View(
-                service,
-                isKnown,
-                instances,
-                Set.of(),
-                List.of(),
-                Set.of(),
-                lastResponseAt,
-                null,
-                null,
-                false);
+        return new View(service, isKnown, instances, Set.of(), List.of(), Set.of(), lastResponseAt, null, null, false);
     }
 
     private List<Integer> ports(String backend) {
@@ -175,12 +150,12 @@ class PlanTest {
     private void disturb() {
         switch (random.nextInt(40)) {
             case 0, 1 ->
-                    desired.put(
-                            "web",
-                            random.ints(random.nextInt(20), 2, 40)
-                                    .distinct()
-                                    .mapToObj(PlanTest::instance)
-                                    .toList());
+                desired.put(
+                        "web",
+                        random.ints(random.nextInt(20), 2, 40)
+                                .distinct()
+                                .mapToObj(PlanTest::instance)
+                                .toList());
             case 2, 3 -> desired.put("db", List.of(instance(++lastWriter + 1)));
             case 4 -> {
                 renderer = EDITS.get(random.nextInt(EDITS.size()));
@@ -193,49 +168,35 @@ class PlanTest {
 
     private Plan pass(boolean isFaulty) {
         now += Duration.ofMillis(200).toNanos();
-        Worker worker =
-                pid == 0
-                        ? null
-                        : new Worker(
-                                pid,
-                                loaded,
-                                Optional.empty(),
-                                Map.copyOf(servers),
-                                Map.copyOf(servers),
-                                Set.of(),
-                                Map.of(),
-                                isFaulty && random.nextBoolean());
+        Worker worker = pid == 0
+                ? null
+                : new Worker(
+                        pid,
+                        loaded,
+                        Optional.empty(),
+                        Map.copyOf(servers),
+                        Map.copyOf(servers),
+                        Set.of(),
+                        Map.of(),
+                        isFaulty && random.nextBoolean());
         if (worker != null) {
             worker = history.observe(worker, renderer::checkInterval, now);
         }
-        var written =
-                onDisk == null
-                        ? new ConfigWriter.Written(0, null, null)
-                        : new ConfigWriter.Written(
-                                onDisk.structure().version(), onDisk.layout(), null);
-        var seen =
-                new Observation(
-                        worker,
-                        previous,
-                        false,
-                        true,
-                        new Processes(1, failed, Set.of(pid), Set.of()),
-                        written,
-                        validation);
-        List<View> views =
-                renderer.config().services().stream()
-                        .map(service -> view(service, true, desired.get(service.key())))
-                        .toList();
+        var written = onDisk == null
+                ? new ConfigWriter.Written(0, null, null)
+                : new ConfigWriter.Written(onDisk.structure().version(), onDisk.layout(), null);
+        var seen = new Observation(
+                worker, previous, false, true, new Processes(1, failed, Set.of(pid), Set.of()), written, validation);
+        List<View> views = renderer.config().services().stream()
+                .map(service -> view(service, true, desired.get(service.key())))
+                .toList();
         var plan = new Planner(renderer, seen, state, history).plan(views, true, now);
         state = plan.reload();
         previous = worker;
         queued = plan.files();
         plan.changes().forEach(this::apply);
-        boolean lacksSuccessor =
-                !desired.get("web").isEmpty()
-                        && ports("web").stream()
-                                .map(PlanTest::instance)
-                                .noneMatch(desired.get("web")::contains);
+        boolean lacksSuccessor = !desired.get("web").isEmpty()
+                && ports("web").stream().map(PlanTest::instance).noneMatch(desired.get("web")::contains);
         kept = lacksSuccessor ? ports("web") : List.of();
         for (SlotPlan handover : plan.safeHandovers()) {
             if (handover.removals().isEmpty()) {
@@ -271,36 +232,23 @@ class PlanTest {
         loaded = onDisk.structure().version();
         onDisk.structure()
                 .backends()
-                .forEach((key, backend) ->
-                        servers.put(
-                                key,
-                                IntStream.rangeClosed(1, backend.slots())
-                                        .mapToObj(number -> {
-                                            DesiredServer instance =
-                                                    onDisk.layout().of(key).get(number);
-                                            return slot(
-                                                    number,
-                                                    instance == null
-                                                            ? Endpoint.UNUSED
-                                                            : instance.endpoint(),
-                                                    instance != null);
-                                        })
-                                        .toList()));
+                .forEach((key, backend) -> servers.put(
+                        key,
+                        IntStream.rangeClosed(1, backend.slots())
+                                .mapToObj(number -> {
+                                    DesiredServer instance =
+                                            onDisk.layout().of(key).get(number);
+                                    return slot(
+                                            number,
+                                            instance == null ? Endpoint.UNUSED : instance.endpoint(),
+                                            instance != null);
+                                })
+                                .toList()));
     }
 
     private static Slot slot(int number, Endpoint endpoint, boolean isInService) {
         return new Slot(
-                1,
-                number,
-                "srv" + number,
-                endpoint,
-                isInService ? 0 : 1,
-                isInService ? 2 : 0,
-                1,
-                9,
-                0,
-                false,
-                0);
+                1, number, "srv" + number, endpoint, isInService ? 0 : 1, isInService ? 2 : 0, 1, 9, 0, false, 0);
     }
 
     private void apply(SlotChange change) {
@@ -314,9 +262,7 @@ class PlanTest {
                         words[4].equals("addr")
                                 ? slot(
                                         slot.id(),
-                                        new Endpoint(
-                                                InetAddress.ofLiteral(words[5]),
-                                                Integer.parseInt(words[7])),
+                                        new Endpoint(InetAddress.ofLiteral(words[5]), Integer.parseInt(words[7])),
                                         slot.isInService())
                                 : slot(slot.id(), slot.endpoint(), words[5].equals("ready")));
                 servers.put(words[2], slots);

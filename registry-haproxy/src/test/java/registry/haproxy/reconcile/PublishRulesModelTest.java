@@ -30,9 +30,9 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.render.RouteMaps;
 
 /**
- * Registers and deregisters random instances under generated publish rules, and compares the route
- * maps with a model of {@code docs/reference/haproxy.md}. {@code RoutingModelTest} covers how
- * HAProxy chooses between overlapping entries of a map.
+ * Registers and deregisters random instances under generated publish rules, and compares the route maps with a model of
+ * {@code docs/reference/haproxy.md}. {@code RoutingModelTest} covers how HAProxy chooses between overlapping entries of
+ * a map.
  */
 final class PublishRulesModelTest {
     private static final long SEED = Long.getLong("registry.seed", 1);
@@ -41,15 +41,14 @@ final class PublishRulesModelTest {
     private static final List<String> FRONTENDS = List.of("web", "web", "web", "lan");
     private static final List<String> TAGS = List.of("prod", "prod.2", "a=b", "a:b", "a_b");
     private static final List<String> NAMES = List.of("shop", "api", "shop-test", "dc2", "2");
-    private static final List<String> PATTERNS =
-            List.of(
-                    "{name}.org/",
-                    "{name}.org/",
-                    "{name}-test.org/",
-                    "{name}.org/api/",
-                    "api.org/{name}/",
-                    "shop.org/{name}/",
-                    "*/{name}/");
+    private static final List<String> PATTERNS = List.of(
+            "{name}.org/",
+            "{name}.org/",
+            "{name}-test.org/",
+            "{name}.org/api/",
+            "api.org/{name}/",
+            "shop.org/{name}/",
+            "*/{name}/");
 
     /** A publish rule. Its pattern is the host followed by the path. */
     private record Rule(String frontend, String tag, String pattern) {
@@ -60,7 +59,8 @@ final class PublishRulesModelTest {
 
     private record Instance(String service, Set<String> tags, int port) {}
 
-    @TempDir Path directory;
+    @TempDir
+    Path directory;
 
     private final VirtualClock clock = new VirtualClock();
     private final List<Instance> instances = new ArrayList<>();
@@ -101,36 +101,31 @@ final class PublishRulesModelTest {
     }
 
     private ControllerConfig generateConfig() {
-        rules = Stream.generate(this::generateRule).limit(random.nextInt(2, 6)).distinct().toList();
+        rules = Stream.generate(this::generateRule)
+                .limit(random.nextInt(2, 6))
+                .distinct()
+                .toList();
         entry = generateRule();
         entryService = pick(NAMES);
         String[] entryRoute = entry.pattern().replace("{name}", entryService).split("/", 2);
-        var text =
-                new StringBuilder(
-                        """
+        var text = new StringBuilder(
+                """
                         data_dir: data
                         haproxy: {binary: not-installed}
                         frontends: {web: {bind: ":80"}, lan: {bind: ":81"}}
                         services:
                           entry: {service: "%s", tags: "%s", route: {frontend: %s, hosts: "%s", paths: "/%s"}}
                         publish:
-                        """
-                                .formatted(
-                                        entryService,
-                                        entry.tag(),
-                                        entry.frontend(),
-                                        entryRoute[0],
-                                        entryRoute[1]));
+                        """.formatted(entryService, entry.tag(), entry.frontend(), entryRoute[0], entryRoute[1]));
         for (Rule rule : rules) {
             String[] route = rule.pattern().split("/", 2);
-            text.append(
-                    "  - {tag: '%s', frontend: %s, host: '%s', path: '/%s'%s}\n"
-                            .formatted(
-                                    rule.tag(),
-                                    rule.frontend(),
-                                    route[0],
-                                    route[1],
-                                    random.nextInt(4) == 0 ? ", backup: dc2" : ""));
+            text.append("  - {tag: '%s', frontend: %s, host: '%s', path: '/%s'%s}\n"
+                    .formatted(
+                            rule.tag(),
+                            rule.frontend(),
+                            route[0],
+                            route[1],
+                            random.nextInt(4) == 0 ? ", backup: dc2" : ""));
         }
         return ConfigReader.parse(directory.resolve("in.yaml"), text.toString());
     }
@@ -142,31 +137,26 @@ final class PublishRulesModelTest {
     private void start(ControllerConfig config, Path cache) {
         served = config;
         desired = new DesiredState(cache, clock);
-        published =
-                new PublishedServices(
-                        config, desired, List::of, next -> served = next, () -> 0, Clock.SYSTEM);
+        published = new PublishedServices(config, desired, List::of, next -> served = next, () -> 0, Clock.SYSTEM);
     }
 
     /** Delivers the responses of two rounds of blocking queries. */
     private void settle() {
         Map<String, List<String>> catalog = new TreeMap<>();
         for (Instance instance : instances) {
-            catalog.computeIfAbsent(instance.service(), _ -> new ArrayList<>())
-                    .addAll(instance.tags());
+            catalog.computeIfAbsent(instance.service(), _ -> new ArrayList<>()).addAll(instance.tags());
         }
         for (int round = 0; round < 2; round++) {
             published.applyServiceList(catalog);
             desired.retainServices(served.services());
             for (ServiceConfig backend : served.services()) {
-                List<DesiredServer> servers =
-                        ports(backend.service(), backend.selector().tags()).stream()
-                                .map(port -> new Endpoint(InetAddress.getLoopbackAddress(), port))
-                                .map(endpoint -> new DesiredServer(endpoint, 1, false, "n/i"))
-                                .toList();
-                desired.applyResponse(
-                        backend,
-                        new HealthResponse(servers, Set.of(), Set.of(), Set.of(), List.of()),
-                        1);
+                List<DesiredServer> servers = ports(
+                                backend.service(), backend.selector().tags())
+                        .stream()
+                        .map(port -> new Endpoint(InetAddress.getLoopbackAddress(), port))
+                        .map(endpoint -> new DesiredServer(endpoint, 1, false, "n/i"))
+                        .toList();
+                desired.applyResponse(backend, new HealthResponse(servers, Set.of(), Set.of(), Set.of(), List.of()), 1);
             }
             clock.advance(Duration.ofSeconds(5));
         }
@@ -186,10 +176,9 @@ final class PublishRulesModelTest {
         routes.put(entryRoute, ports(entryService, List.of(entry.tag())));
         for (Rule rule : rules) {
             for (String name : NAMES) {
-                boolean takesHostOfEntry =
-                        rule.pattern().startsWith("{name}")
-                                && !name.equals(entryService)
-                                && entryRoute.startsWith(rule.route(name).replaceFirst("/.*", "/"));
+                boolean takesHostOfEntry = rule.pattern().startsWith("{name}")
+                        && !name.equals(entryService)
+                        && entryRoute.startsWith(rule.route(name).replaceFirst("/.*", "/"));
                 List<Integer> ports = ports(name, List.of(rule.tag()));
                 if (!ports.isEmpty() && !takesHostOfEntry) {
                     routes.putIfAbsent(rule.route(name), ports);
@@ -202,20 +191,18 @@ final class PublishRulesModelTest {
     private void assertMatchesModel(long seed) {
         // This also fails if two backends have the same name.
         Map<String, ServiceConfig> backends =
-                served.services().stream()
-                        .collect(Collectors.toMap(ServiceConfig::key, each -> each));
+                served.services().stream().collect(Collectors.toMap(ServiceConfig::key, each -> each));
         assertThat(backends.keySet()).allMatch(key -> key.matches("[\\w.:-]+"));
         Map<String, List<Integer>> actual = new TreeMap<>();
         for (String frontend : Set.copyOf(FRONTENDS)) {
             RouteMaps.of(served)
                     .files()
                     .get(served.mapFile(frontend).toString())
-                    .forEach((route, backend) ->
-                            actual.put(
-                                    frontend + " " + route,
-                                    desired.view(backends.get(backend)).instances().stream()
-                                            .map(server -> server.endpoint().port())
-                                            .toList()));
+                    .forEach((route, backend) -> actual.put(
+                            frontend + " " + route,
+                            desired.view(backends.get(backend)).instances().stream()
+                                    .map(server -> server.endpoint().port())
+                                    .toList()));
         }
         // The route of a deregistered service may remain, without instances.
         Map<String, List<Integer>> expected = model();

@@ -40,22 +40,21 @@ import registry.haproxy.render.ConfigRenderer;
 
 @Tag("verify")
 class PublishedServicesTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private DesiredState desired;
     private ControllerConfig served;
     private PublishedServices published;
     private List<RegistryClient> agents = List.of();
 
     private ControllerConfig config(String tagAndSettings) {
-        return ConfigReader.parse(
-                directory.resolve("in.yaml"),
-                """
+        return ConfigReader.parse(directory.resolve("in.yaml"), """
                 data_dir: data
                 haproxy: {config: haproxy.cfg, socket: ha.sock, binary: %s, defaults: ["backend web:public:NAME.org:taken"]}
                 frontends: {web: {bind: "127.0.0.1:80"}}
                 publish: [{tag: %s, frontend: web, host: "{name}.org"}, {tag: staging, frontend: web, host: "{name}.test"}]
-                """
-                        .formatted(RealHaproxy.binary(), tagAndSettings));
+                """.formatted(RealHaproxy.binary(), tagAndSettings));
     }
 
     @BeforeEach
@@ -63,13 +62,7 @@ class PublishedServicesTest {
         served = config("public");
         desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
         published =
-                new PublishedServices(
-                        served,
-                        desired,
-                        () -> agents,
-                        config -> served = config,
-                        () -> 0,
-                        Clock.SYSTEM);
+                new PublishedServices(served, desired, () -> agents, config -> served = config, () -> 0, Clock.SYSTEM);
     }
 
     private List<String> list(String... names) {
@@ -105,8 +98,7 @@ class PublishedServicesTest {
 
     @Test
     void backendThatHaproxyRejectsDoesNotAffectAnotherRule() {
-        assertThat(list(Map.of("taken", List.of("public", "staging"))))
-                .containsExactly("web:staging:NAME.test:taken");
+        assertThat(list(Map.of("taken", List.of("public", "staging")))).containsExactly("web:staging:NAME.test:taken");
     }
 
     /** Without the backend, the configuration would be valid, and the route would disappear. */
@@ -128,14 +120,7 @@ class PublishedServicesTest {
         StoredJson.write(file, new ConfigRenderer(served).structure(Map.of()));
         ControllerConfig edited = config("x, server_options: typo");
 
-        published =
-                new PublishedServices(
-                        edited,
-                        desired,
-                        () -> agents,
-                        next -> served = next,
-                        () -> 0,
-                        Clock.SYSTEM);
+        published = new PublishedServices(edited, desired, () -> agents, next -> served = next, () -> 0, Clock.SYSTEM);
 
         assertThat(list(Map.of("shop", List.of("x")))).containsExactly("web:x:NAME.org:shop");
     }
@@ -152,14 +137,11 @@ class PublishedServicesTest {
     void reloadAppliesChangedTagWithoutAnotherResponse() {
         list("shop");
         published.updateConfig(config("x"), Map.of());
-        assertThat(served.services())
-                .map(ServiceConfig::key)
-                .containsExactly("web:x:NAME.org:shop");
+        assertThat(served.services()).map(ServiceConfig::key).containsExactly("web:x:NAME.org:shop");
     }
 
     /**
-     * An oversized service name can reach the catalog through an import, which does not enforce the
-     * registry's limits.
+     * An oversized service name can reach the catalog through an import, which does not enforce the registry's limits.
      */
     @Test
     void oversizedServiceNameDoesNotBlockOtherServices() {
@@ -179,32 +161,25 @@ class PublishedServicesTest {
                 .asString()
                 .startsWith("taken: haproxy -c: ")
                 .contains("web:public:NAME.org:taken");
-        assertThat(list("a", "b", "n", "s", "taken", "z"))
-                .hasSize(5)
-                .contains("web:public:NAME.org:n");
+        assertThat(list("a", "b", "n", "s", "taken", "z")).hasSize(5).contains("web:public:NAME.org:n");
         // Reloading the configuration retries the service, which is rejected again.
         published.updateConfig(served.with(List.of(), List.of()), Map.of());
         assertThat(served.services()).hasSize(5);
     }
 
-    /**
-     * Queries must reuse the connection to the agent, because each new connection may require a TLS
-     * handshake.
-     */
+    /** Queries must reuse the connection to the agent, because each new connection may require a TLS handshake. */
     @Test
     void reusesConnectionToAgent() throws Exception {
         Set<Integer> connections = ConcurrentHashMap.newKeySet();
         var requests = new CountDownLatch(2);
         HttpServer registry = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-        registry.createContext(
-                "/v1/catalog/services",
-                exchange -> {
-                    connections.add(exchange.getRemoteAddress().getPort());
-                    exchange.sendResponseHeaders(200, 2);
-                    exchange.getResponseBody().write(new byte[] {'{', '}'});
-                    exchange.close();
-                    requests.countDown();
-                });
+        registry.createContext("/v1/catalog/services", exchange -> {
+            connections.add(exchange.getRemoteAddress().getPort());
+            exchange.sendResponseHeaders(200, 2);
+            exchange.getResponseBody().write(new byte[] {'{', '}'});
+            exchange.close();
+            requests.countDown();
+        });
         registry.start();
         int port = registry.getAddress().getPort();
         agents = List.of(new RegistryClient(URI.create("http://127.0.0.1:" + port), null));
@@ -221,15 +196,12 @@ class PublishedServicesTest {
     @Test
     void newControllerGivesHostNameToLowercaseService() throws Exception {
         HttpServer registry = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-        registry.createContext(
-                "/v1/catalog/services",
-                exchange -> {
-                    byte[] body =
-                            "{\"Shop\":[\"public\"],\"shop\":[\"public\"]}".getBytes(US_ASCII);
-                    exchange.sendResponseHeaders(200, body.length);
-                    exchange.getResponseBody().write(body);
-                    exchange.close();
-                });
+        registry.createContext("/v1/catalog/services", exchange -> {
+            byte[] body = "{\"Shop\":[\"public\"],\"shop\":[\"public\"]}".getBytes(US_ASCII);
+            exchange.sendResponseHeaders(200, body.length);
+            exchange.getResponseBody().write(body);
+            exchange.close();
+        });
         registry.start();
         try {
             assertThat(PublishedServices.fetch(configFor(registry)).unpublishedServices())
@@ -240,53 +212,44 @@ class PublishedServicesTest {
     }
 
     private ControllerConfig configFor(HttpServer registry) {
-        return ConfigReader.parse(
-                directory.resolve("in.yaml"),
-                """
+        return ConfigReader.parse(directory.resolve("in.yaml"), """
                 agents: http://127.0.0.1:%d
                 data_dir: data
                 frontends: {web: {bind: "127.0.0.1:80"}}
                 publish: [{tag: public, frontend: web, host: "{name}.org"}]
-                """
-                        .formatted(registry.getAddress().getPort()));
+                """.formatted(
+                        registry.getAddress().getPort()));
     }
 
     @Test
     void publishesOldestServicesWhenOverLimit() throws Exception {
         HttpServer registry = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-        registry.createContext(
-                "/v1/catalog/",
-                exchange -> {
-                    String path = exchange.getRequestURI().getPath();
-                    Map<String, List<String>> all = new TreeMap<>();
-                    for (int number = 0; number <= 1000; number++) {
-                        all.put("n" + number, List.of("public"));
-                    }
-                    byte[] body =
-                            path.endsWith("/services")
-                                    ? Json.write(all)
-                                    : "[{\"CreateIndex\": %s}]"
-                                            .formatted(path.endsWith("/n7") ? 9 : 8)
-                                            .getBytes(US_ASCII);
-                    exchange.sendResponseHeaders(200, body.length);
-                    exchange.getResponseBody().write(body);
-                    exchange.close();
-                });
+        registry.createContext("/v1/catalog/", exchange -> {
+            String path = exchange.getRequestURI().getPath();
+            Map<String, List<String>> all = new TreeMap<>();
+            for (int number = 0; number <= 1000; number++) {
+                all.put("n" + number, List.of("public"));
+            }
+            byte[] body = path.endsWith("/services")
+                    ? Json.write(all)
+                    : "[{\"CreateIndex\": %s}]"
+                            .formatted(path.endsWith("/n7") ? 9 : 8)
+                            .getBytes(US_ASCII);
+            exchange.sendResponseHeaders(200, body.length);
+            exchange.getResponseBody().write(body);
+            exchange.close();
+        });
         registry.start();
         try {
             assertThat(PublishedServices.fetch(configFor(registry)).unpublishedServices())
-                    .containsExactly(
-                            "n7: the publish rule for the tag public has reached its limit of 1000 services");
+                    .containsExactly("n7: the publish rule for the tag public has reached its limit of 1000 services");
         } finally {
             registry.stop(0);
         }
     }
 
     private static ControllerConfig withPublished(Map<String, Set<String>> listed) {
-        ControllerConfig baseConfig =
-                ConfigReader.parse(
-                        Path.of("/etc/in.yaml"),
-                        """
+        ControllerConfig baseConfig = ConfigReader.parse(Path.of("/etc/in.yaml"), """
                         frontends: {web: {bind: ":80"}}
                         services:
                           shop: {route: {frontend: web, hosts: Own.Example.org, paths: /x}}
@@ -297,13 +260,11 @@ class PublishedServicesTest {
         return withPublished(baseConfig, listed);
     }
 
-    private static ControllerConfig withPublished(
-            ControllerConfig baseConfig, Map<String, Set<String>> listed) {
+    private static ControllerConfig withPublished(ControllerConfig baseConfig, Map<String, Set<String>> listed) {
         List<Match> matches = new ArrayList<>();
-        listed.forEach((name, tags) ->
-                baseConfig.publish().stream()
-                        .filter(rule -> tags.contains(rule.tag()))
-                        .forEach(rule -> matches.add(new Match(rule.name(), name))));
+        listed.forEach((name, tags) -> baseConfig.publish().stream()
+                .filter(rule -> tags.contains(rule.tag()))
+                .forEach(rule -> matches.add(new Match(rule.name(), name))));
         return PublishedServices.withPublished(
                 baseConfig, matches, Map.of(new Match("web:public:NAME.example.org", "bad"), "no"));
     }
@@ -327,8 +288,7 @@ class PublishedServicesTest {
         assertThat(shop.check().http().host()).isEqualTo("shop.example.org");
         // The filter matches the service name case-sensitively, so that a client with permission
         // to register "SHOP" cannot receive the traffic of "shop".
-        assertThat(shop.selector().filter())
-                .isEqualTo("(a is empty) and Service.Service == `shop`");
+        assertThat(shop.selector().filter()).isEqualTo("(a is empty) and Service.Service == `shop`");
         assertThat(shop.selector().tags()).containsExactly("public", "eu");
         assertThat(services.get(2).key())
                 .isEqualTo("web:public:NAME.example.org:shop:dc2")
@@ -363,23 +323,17 @@ class PublishedServicesTest {
 
     @Test
     void publishesByPathUnlessAServiceEntryHasTheRoute() {
-        ControllerConfig baseConfig =
-                ConfigReader.parse(
-                        Path.of("/etc/in.yaml"),
-                        """
+        ControllerConfig baseConfig = ConfigReader.parse(Path.of("/etc/in.yaml"), """
                         frontends: {web: {bind: ":80"}}
                         services:
                           crm: {route: {frontend: web, paths: [/api/crm, /api/admin]}}
                         publish: [{tag: api, frontend: web, path: "/api/{name}"}]
                         """);
         Set<String> tags = Set.of("api");
-        ControllerConfig config =
-                withPublished(baseConfig, Map.of("crm", tags, "admin", tags, "users", tags));
+        ControllerConfig config = withPublished(baseConfig, Map.of("crm", tags, "admin", tags, "users", tags));
         assertThat(keys(config)).containsExactly("crm", "web:api:ANY_api_NAME:users");
-        assertThat(config.services().getLast().routes().getFirst().keys())
-                .containsExactly("*/api/users/");
-        assertThat(config.unpublishedServices())
-                .containsExactly("admin: path is already used by crm");
+        assertThat(config.services().getLast().routes().getFirst().keys()).containsExactly("*/api/users/");
+        assertThat(config.unpublishedServices()).containsExactly("admin: path is already used by crm");
     }
 
     @Test
@@ -389,8 +343,7 @@ class PublishedServicesTest {
             listed.put("n" + number, Set.of("public"));
         }
         assertThat(withPublished(listed).unpublishedServices())
-                .containsExactly(
-                        "n1000: the publish rule for the tag public has reached its limit of 1000 services");
+                .containsExactly("n1000: the publish rule for the tag public has reached its limit of 1000 services");
     }
 
     @Test
@@ -403,9 +356,7 @@ class PublishedServicesTest {
             listed.put("n" + number, Set.of("static"));
         }
         ControllerConfig config = withPublished(listed);
-        assertThat(keys(config))
-                .hasSize(1 + 1000)
-                .contains("web:static:NAME-static.example.org:n999");
+        assertThat(keys(config)).hasSize(1 + 1000).contains("web:static:NAME-static.example.org:n999");
         assertThat(config.unpublishedServices())
                 .hasSize(20)
                 .startsWith("a b: name is not a valid DNS label")

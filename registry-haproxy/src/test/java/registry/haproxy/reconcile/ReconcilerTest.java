@@ -37,7 +37,9 @@ import registry.haproxy.status.StatusBoard;
 
 @Tag("verify")
 class ReconcilerTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private final RecordingRuntimeApi haproxy = new RecordingRuntimeApi();
     private final VirtualClock clock = new VirtualClock();
     private ControllerConfig config;
@@ -52,18 +54,17 @@ class ReconcilerTest {
         config = parseConfig("");
         desired = new DesiredState(directory.resolve("last-good.json"), clock);
         status = new StatusBoard(directory);
-        reconciler =
-                new Reconciler(
-                        config,
-                        desired,
-                        _ -> {},
-                        new HaproxyProbe(config.haproxy(), haproxy, null, null),
-                        status,
-                        clock,
-                        () -> {},
-                        error -> {
-                            throw new AssertionError(error);
-                        });
+        reconciler = new Reconciler(
+                config,
+                desired,
+                _ -> {},
+                new HaproxyProbe(config.haproxy(), haproxy, null, null),
+                status,
+                clock,
+                () -> {},
+                error -> {
+                    throw new AssertionError(error);
+                });
         reconciler.start();
     }
 
@@ -81,36 +82,28 @@ class ReconcilerTest {
     }
 
     private ControllerConfig parseConfig(String extraServices) {
-        String text =
-                """
+        String text = """
                 data_dir: data
                 haproxy: {config: haproxy.cfg, socket: run/ha.sock, binary: "%s"}
                 services:
                   a: {bind: ":1001"}
                   b: {bind: ":1002"}
                 %s
-                """
-                        .formatted(RealHaproxy.binary(), extraServices);
+                """.formatted(RealHaproxy.binary(), extraServices);
         return ConfigReader.parse(directory.resolve("in.yaml"), text);
     }
 
     private void setInstances(String key, int... lastOctets) {
         List<DesiredServer> instances = new ArrayList<>();
         for (int lastOctet : lastOctets) {
-            instances.add(
-                    new DesiredServer(
-                            new Endpoint(InetAddress.ofLiteral("10.0.0." + lastOctet), 80),
-                            1,
-                            false,
-                            "n/" + lastOctet));
+            instances.add(new DesiredServer(
+                    new Endpoint(InetAddress.ofLiteral("10.0.0." + lastOctet), 80), 1, false, "n/" + lastOctet));
         }
-        var service =
-                config.services().stream()
-                        .filter(s -> s.key().equals(key))
-                        .findFirst()
-                        .orElseThrow();
-        desired.applyResponse(
-                service, new HealthResponse(instances, Set.of(), Set.of(), Set.of(), List.of()), 1);
+        var service = config.services().stream()
+                .filter(s -> s.key().equals(key))
+                .findFirst()
+                .orElseThrow();
+        desired.applyResponse(service, new HealthResponse(instances, Set.of(), Set.of(), Set.of(), List.of()), 1);
     }
 
     @Test
@@ -155,15 +148,10 @@ class ReconcilerTest {
                         "set server b/srv2 state ready");
     }
 
-    /**
-     * HAProxy 2.6 silently turns port 99999 into 34463. A slot with the wrong address must never be
-     * enabled.
-     */
+    /** HAProxy 2.6 silently turns port 99999 into 34463. A slot with the wrong address must never be enabled. */
     @Test
     void doesNotEnableSlotWhenAddressChangeFails() {
-        haproxy.reply(
-                "show servers state",
-                RecordingRuntimeApi.HEADER + "3 a 1 srv1 127.0.0.1 0 5 1 9 1 0 0 6\n");
+        haproxy.reply("show servers state", RecordingRuntimeApi.HEADER + "3 a 1 srv1 127.0.0.1 0 5 1 9 1 0 0 6\n");
         haproxy.reply(
                 "set server a/srv1 addr 10.0.0.1 port 80",
                 "IP changed from '127.0.0.1' to '10.0.0.1', port changed from '1' to '34463' by 'stats socket command'");
@@ -171,29 +159,25 @@ class ReconcilerTest {
         setInstances("b");
         reconcile();
         assertThat(haproxy.changes()).containsOnly("set server a/srv1 addr 10.0.0.1 port 80");
-        assertThat(status.problem())
-                .contains("rejected \"set server a/srv1 addr 10.0.0.1 port 80\"");
+        assertThat(status.problem()).contains("rejected \"set server a/srv1 addr 10.0.0.1 port 80\"");
     }
 
     /** Makes HAProxy report the version of a configuration in which backend a has one slot. */
     private void reportLoadedConfiguration() {
-        long version =
-                new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED)
-                        .structure(Map.of("a", 1, "b", 8))
-                        .version();
+        long version = new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED)
+                .structure(Map.of("a", 1, "b", 8))
+                .version();
         haproxy.reply("get var proc.cfgver", "proc.cfgver: type=sint value=<" + version + ">");
     }
 
     @ParameterizedTest
     @CsvSource({"0, true", "5, false"})
-    void rejectedWeightCausesImmediateReloadOnlyIfServerGetsNoRequests(
-            int weight, boolean reloads) {
+    void rejectedWeightCausesImmediateReloadOnlyIfServerGetsNoRequests(int weight, boolean reloads) {
         reportLoadedConfiguration();
         haproxy.reply("show info", "Version: 2.6\nPid: 7")
                 .reply(
                         "show servers state",
-                        RecordingRuntimeApi.HEADER
-                                + "3 a 1 srv1 10.0.0.1 2 0 %d 9 80 6 0 6\n".formatted(weight))
+                        RecordingRuntimeApi.HEADER + "3 a 1 srv1 10.0.0.1 2 0 %d 9 80 6 0 6\n".formatted(weight))
                 .reply("set server a/srv1 weight 1", "Backend is using a static LB algorithm");
         setInstances("a", 1);
         setInstances("b");
@@ -206,13 +190,11 @@ class ReconcilerTest {
     void checkThatFailsDuringAReloadIsPassedToTheNewWorker() {
         String server = RecordingRuntimeApi.HEADER + "3 a 1 srv1 10.0.0.1 %d 0 1 9 80 %d 0 6\n";
         reportLoadedConfiguration();
-        haproxy.reply("show info", "Version: 2.6\nPid: 7")
-                .reply("show servers state", server.formatted(0, 17));
+        haproxy.reply("show info", "Version: 2.6\nPid: 7").reply("show servers state", server.formatted(0, 17));
         setInstances("a", 1);
         setInstances("b");
         reconcile();
-        haproxy.reply("show info", "Version: 2.6\nPid: 8")
-                .reply("show servers state", server.formatted(2, 15));
+        haproxy.reply("show info", "Version: 2.6\nPid: 8").reply("show servers state", server.formatted(2, 15));
         reconcile();
         assertThat(haproxy.changes()).containsExactly("set server a/srv1 health down");
     }
@@ -244,8 +226,8 @@ class ReconcilerTest {
     }
 
     /**
-     * HAProxy cannot start without the directory of its socket. On Red Hat, for example,
-     * /run/haproxy does not exist by default.
+     * HAProxy cannot start without the directory of its socket. On Red Hat, for example, /run/haproxy does not exist by
+     * default.
      */
     @Test
     void rejectsConfigurationWhenSocketDirectoryIsMissing() throws IOException {
@@ -254,8 +236,7 @@ class ReconcilerTest {
         List.of("a", "b").forEach(this::setInstances);
         clock.advance(Duration.ofSeconds(10));
         assertThat(directory.resolve("haproxy.cfg")).doesNotExist();
-        assertThat(status.problem())
-                .isEqualTo("haproxy.socket: directory does not exist: " + directory.resolve("run"));
+        assertThat(status.problem()).isEqualTo("haproxy.socket: directory does not exist: " + directory.resolve("run"));
     }
 
     @Test
@@ -339,28 +320,23 @@ class ReconcilerTest {
     void reportsInstancesBeyondSlotLimit() {
         var servers = new StringBuilder(RecordingRuntimeApi.HEADER);
         for (int number = 1; number <= 4096; number++) {
-            servers.append(
-                    ("3 a " + number + " srv")
-                            + number
-                            + " 10.1."
-                            + number / 256
-                            + "."
-                            + number % 256
-                            + " 2 4 1 9 80 0 0 6\n");
+            servers.append(("3 a " + number + " srv")
+                    + number
+                    + " 10.1."
+                    + number / 256
+                    + "."
+                    + number % 256
+                    + " 2 4 1 9 80 0 0 6\n");
         }
         haproxy.reply("show servers state", servers.toString());
         haproxy.reply("show stat 3 4 -1", "# pxname,svname,scur");
         List<DesiredServer> instances = new ArrayList<>();
         for (int number = 1; number <= 4097; number++) {
-            instances.add(
-                    new DesiredServer(
-                            new Endpoint(
-                                    InetAddress.ofLiteral(
-                                            "10.1." + number / 256 + "." + number % 256),
-                                    80),
-                            1,
-                            false,
-                            "n/x"));
+            instances.add(new DesiredServer(
+                    new Endpoint(InetAddress.ofLiteral("10.1." + number / 256 + "." + number % 256), 80),
+                    1,
+                    false,
+                    "n/x"));
         }
         desired.applyResponse(
                 config.services().getFirst(),

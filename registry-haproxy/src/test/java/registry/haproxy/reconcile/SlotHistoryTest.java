@@ -70,15 +70,11 @@ class SlotHistoryTest {
 
     @Test
     void reportsSameFailureAfterAdmission() {
-        var pool =
-                new SlotPlan.Pool(
-                        observe(List.of(slot(1, null, BAD_STATUS))), _ -> false, history, 0);
-        var service =
-                ConfigReader.parse(Path.of("/in.yaml"), "services: {web: {}}")
-                        .services()
-                        .getFirst();
-        history.recordAdmissions(
-                SlotPlan.of(service, Admission.IMMEDIATE, List.of(instance(2)), Set.of(), pool));
+        var pool = new SlotPlan.Pool(observe(List.of(slot(1, null, BAD_STATUS))), _ -> false, history, 0);
+        var service = ConfigReader.parse(Path.of("/in.yaml"), "services: {web: {}}")
+                .services()
+                .getFirst();
+        history.recordAdmissions(SlotPlan.of(service, Admission.IMMEDIATE, List.of(instance(2)), Set.of(), pool));
         assertThat(observeDown(BAD_STATUS)).isEqualTo(Health.FAILED);
     }
 
@@ -97,13 +93,13 @@ class SlotHistoryTest {
         Map<Integer, DesiredServer> last = new HashMap<>();
         for (int round = 0; round < 5_000; round++) {
             if (random.nextInt(6) == 0) {
-                List<DesiredServer> arriving =
-                        random.ints(3, 2, 16)
-                                .distinct()
-                                .mapToObj(SlotHistoryTest::instance)
-                                .filter(each -> !serving.containsValue(each))
-                                .toList();
-                var actual = history.assign("web", arriving, queue.stream().sorted().toList());
+                List<DesiredServer> arriving = random.ints(3, 2, 16)
+                        .distinct()
+                        .mapToObj(SlotHistoryTest::instance)
+                        .filter(each -> !serving.containsValue(each))
+                        .toList();
+                var actual =
+                        history.assign("web", arriving, queue.stream().sorted().toList());
                 Map<Integer, DesiredServer> expected = new HashMap<>(last);
                 expected.values().retainAll(arriving);
                 queue.removeAll(expected.keySet());
@@ -137,8 +133,7 @@ class SlotHistoryTest {
 
     private List<Slot> observe(List<Slot> slots) {
         Map<String, List<Slot>> servers = Map.of("web", slots);
-        var worker =
-                new Worker(pid, 1, Optional.empty(), servers, servers, Set.of(), Map.of(), false);
+        var worker = new Worker(pid, 1, Optional.empty(), servers, servers, Set.of(), Map.of(), false);
         return history.observe(worker, _ -> INTERVAL, now).slots("web");
     }
 
@@ -146,12 +141,10 @@ class SlotHistoryTest {
     private Slot slot(int id, DesiredServer instance, int checkStatus) {
         Endpoint endpoint = instance == null ? Endpoint.UNUSED : instance.endpoint();
         int admin = instance == null ? Slot.FORCED_MAINTENANCE : 0;
-        return new Slot(
-                1, id, "srv" + id, endpoint, admin, 0, 1, 0, checkStatus, isBeingChecked, 0);
+        return new Slot(1, id, "srv" + id, endpoint, admin, 0, 1, 0, checkStatus, isBeingChecked, 0);
     }
 
     private static DesiredServer instance(int port) {
-        return new DesiredServer(
-                new Endpoint(InetAddress.ofLiteral("10.0.0.1"), port), 1, false, "n/" + port);
+        return new DesiredServer(new Endpoint(InetAddress.ofLiteral("10.0.0.1"), port), 1, false, "n/" + port);
     }
 }

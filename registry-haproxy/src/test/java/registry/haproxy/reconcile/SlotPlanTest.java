@@ -44,30 +44,24 @@ class SlotPlanTest {
     }
 
     /**
-     * Returns a slot that is in service. Its admin state is 4 (CMAINT), because HAProxy keeps that
-     * bit set on a server that was configured as "disabled", even after the server is enabled.
+     * Returns a slot that is in service. Its admin state is 4 (CMAINT), because HAProxy keeps that bit set on a server
+     * that was configured as "disabled", even after the server is enabled.
      */
     private static Slot ready(int number, int lastOctet) {
         return new Slot(3, number, "srv" + number, endpoint(lastOctet), 4, 2, 1, 100, 0, false, 0);
     }
 
     private static Slot maintenance(int number, int lastOctet, long since) {
-        return new Slot(
-                3, number, "srv" + number, endpoint(lastOctet), 5, 0, 1, since, 0, false, 0);
+        return new Slot(3, number, "srv" + number, endpoint(lastOctet), 5, 0, 1, since, 0, false, 0);
     }
 
-    private static SlotPlan plan(
-            List<DesiredServer> instances, List<Slot> slots, String... connected) {
+    private static SlotPlan plan(List<DesiredServer> instances, List<Slot> slots, String... connected) {
         return SlotPlan.of(
                 SLOTS,
                 Admission.IMMEDIATE,
                 instances,
                 Set.of(endpoint(200)),
-                new SlotPlan.Pool(
-                        slots,
-                        slot -> Set.of(connected).contains(slot.name()),
-                        new SlotHistory(),
-                        0));
+                new SlotPlan.Pool(slots, slot -> Set.of(connected).contains(slot.name()), new SlotHistory(), 0));
     }
 
     private static SlotPlan.Pool pool(Slot... slots) {
@@ -86,7 +80,8 @@ class SlotPlanTest {
 
     @Test
     void plansNothingWhenInSync() {
-        assertThat(changes(plan(List.of(instance(1)), List.of(ready(1, 1), unused(2))))).isEmpty();
+        assertThat(changes(plan(List.of(instance(1)), List.of(ready(1, 1), unused(2)))))
+                .isEmpty();
     }
 
     @Test
@@ -94,9 +89,7 @@ class SlotPlanTest {
         SlotPlan plan = plan(List.of(instance(1), instance(2)), List.of(ready(1, 1), unused(2)));
         assertThat(plan.removals()).isEmpty();
         assertThat(commands(plan.additions()))
-                .containsExactly(
-                        "set server web/srv2 addr 10.0.0.2 port 80",
-                        "set server web/srv2 state ready");
+                .containsExactly("set server web/srv2 addr 10.0.0.2 port 80", "set server web/srv2 state ready");
     }
 
     @Test
@@ -124,15 +117,15 @@ class SlotPlanTest {
 
     @Test
     void freesSlotWithoutConnections() {
-        List<Slot> slots =
-                List.of(maintenance(1, 1, 5), maintenance(2, 2, 5), maintenance(3, 3, 1));
+        List<Slot> slots = List.of(maintenance(1, 1, 5), maintenance(2, 2, 5), maintenance(3, 3, 1));
         assertThat(commands(plan(List.of(), slots, "srv1").cleanups()))
                 .containsExactly("set server web/srv2 addr 127.0.0.1 port 1");
     }
 
     @Test
     void closesConnectionsAfterDrainTime() {
-        assertThat(commands(plan(List.of(), List.of(maintenance(1, 1, 31)), "srv1").cleanups()))
+        assertThat(commands(
+                        plan(List.of(), List.of(maintenance(1, 1, 31)), "srv1").cleanups()))
                 .containsExactly("shutdown sessions server web/srv1");
     }
 
@@ -164,8 +157,7 @@ class SlotPlanTest {
 
     @Test
     void disablesDuplicateSlot() {
-        SlotPlan plan =
-                plan(List.of(instance(1)), List.of(maintenance(1, 1, 9), ready(2, 1), ready(3, 1)));
+        SlotPlan plan = plan(List.of(instance(1)), List.of(maintenance(1, 1, 9), ready(2, 1), ready(3, 1)));
         assertThat(commands(plan.removals())).containsExactly("set server web/srv3 state maint");
         assertThat(plan.additions()).isEmpty();
     }
@@ -178,8 +170,8 @@ class SlotPlanTest {
     }
 
     /**
-     * The replacement must be enabled first. Otherwise, a request that arrives between the two
-     * commands would find no server.
+     * The replacement must be enabled first. Otherwise, a request that arrives between the two commands would find no
+     * server.
      */
     @Test
     void disablesLastServerAfterEnablingReplacement() {
@@ -191,7 +183,8 @@ class SlotPlanTest {
                         "set server web/srv2 state ready",
                         "set server web/srv1 state maint");
         List<DesiredServer> two = List.of(instance(2), instance(3));
-        assertThat(commands(plan(two, List.of(ready(1, 1), ready(3, 3), unused(2))).removals()))
+        assertThat(commands(
+                        plan(two, List.of(ready(1, 1), ready(3, 3), unused(2))).removals()))
                 .containsExactly("set server web/srv1 state maint");
         SlotPlan crowded = plan(two, List.of(ready(1, 1), unused(2)));
         assertThat(commands(changes(crowded))).isEqualTo(commands(plan.additions()));
@@ -201,13 +194,8 @@ class SlotPlanTest {
     @ParameterizedTest
     @CsvSource({"'', true", "on_empty: drop, false", "single_writer: true, false"})
     void keepsSomeOldServersWhileNoSuccessorHasSlot(String settings, boolean keeps) {
-        SlotPlan plan =
-                SlotPlan.of(
-                        service(settings),
-                        Admission.IMMEDIATE,
-                        List.of(instance(3)),
-                        Set.of(),
-                        pool(ready(1, 1), ready(2, 2)));
+        SlotPlan plan = SlotPlan.of(
+                service(settings), Admission.IMMEDIATE, List.of(instance(3)), Set.of(), pool(ready(1, 1), ready(2, 2)));
         assertThat(commands(plan.removals())).contains("set server web/srv2 state maint");
         assertThat(commands(plan.removals()).contains("set server web/srv1 state maint"))
                 .isNotEqualTo(keeps);
@@ -215,32 +203,29 @@ class SlotPlanTest {
 
     @Test
     void doesNotKeepServerWhoseWeightBecomesZero() {
-        List<DesiredServer> instances =
-                List.of(new DesiredServer(endpoint(1), 0, false, "n1/w1"), instance(2));
-        SlotPlan plan =
-                SlotPlan.of(SLOTS, Admission.IMMEDIATE, instances, Set.of(), pool(ready(1, 1)));
+        List<DesiredServer> instances = List.of(new DesiredServer(endpoint(1), 0, false, "n1/w1"), instance(2));
+        SlotPlan plan = SlotPlan.of(SLOTS, Admission.IMMEDIATE, instances, Set.of(), pool(ready(1, 1)));
         assertThat(commands(changes(plan))).containsExactly("set server web/srv1 weight 0");
     }
 
     @ParameterizedTest
     @CsvSource({"keep, 0, false", "keep, 17, true", "drop, 0, true"})
-    void keepsLastServerUntilItsReplacementHasBeenChecked(
-            String onEmpty, int checkStatus, boolean isRemoved) {
+    void keepsLastServerUntilItsReplacementHasBeenChecked(String onEmpty, int checkStatus, boolean isRemoved) {
         var replacement = new Slot(3, 2, "srv2", endpoint(2), 4, 0, 1, 1, checkStatus, false, 0);
-        SlotPlan plan =
-                SlotPlan.of(
-                        service("on_empty: " + onEmpty),
-                        Admission.AFTER_CHECK,
-                        List.of(instance(2)),
-                        Set.of(),
-                        pool(ready(1, 1), replacement));
+        SlotPlan plan = SlotPlan.of(
+                service("on_empty: " + onEmpty),
+                Admission.AFTER_CHECK,
+                List.of(instance(2)),
+                Set.of(),
+                pool(ready(1, 1), replacement));
         assertThat(commands(changes(plan)))
                 .isEqualTo(isRemoved ? List.of("set server web/srv1 state maint") : List.of());
     }
 
     @Test
     void closesConnectionsOfExpiredInstanceImmediately() {
-        assertThat(commands(plan(List.of(), List.of(maintenance(1, 200, 0)), "srv1").cleanups()))
+        assertThat(commands(
+                        plan(List.of(), List.of(maintenance(1, 200, 0)), "srv1").cleanups()))
                 .containsExactly("shutdown sessions server web/srv1");
     }
 
@@ -256,18 +241,15 @@ class SlotPlanTest {
         assertThat(commands(plan(List.of(instance(1)), List.of(agentDisabled)).additions()))
                 .containsExactly(
                         "set server web/srv1 weight 100%",
-                        "enable agent web/srv1",
-                        "set server web/srv1 agent up",
-                        "set server web/srv1 state ready");
+                        "enable agent web/srv1", "set server web/srv1 agent up", "set server web/srv1 state ready");
         Slot unused = new Slot(3, 1, "srv1", Endpoint.UNUSED, 5, 0, 1, 5, 0, false, 0x16);
         assertThat(commands(plan(List.of(), List.of(unused)).removals()))
                 .containsExactly("disable agent web/srv1", "set server web/srv1 state maint");
     }
 
     /**
-     * Applies one plan to a random initial state. Afterward, the servers in service must be exactly
-     * the desired instances that were given a slot. The plan must not reuse a slot that still has
-     * connections.
+     * Applies one plan to a random initial state. Afterward, the servers in service must be exactly the desired
+     * instances that were given a slot. The plan must not reuse a slot that still has connections.
      */
     @Test
     void convergesFromRandomStateInOnePlan() {
@@ -281,19 +263,18 @@ class SlotPlanTest {
                 int lastOctet = random.nextInt(1, 10);
                 int admin = new int[] {0, 4, 1, 5, 8, 12, 0x20}[random.nextInt(7)];
                 Endpoint address = random.nextInt(3) == 0 ? Endpoint.UNUSED : endpoint(lastOctet);
-                slots.add(
-                        new Slot(
-                                3,
-                                number,
-                                "srv" + number,
-                                address,
-                                admin,
-                                2,
-                                random.nextInt(3),
-                                random.nextInt(60),
-                                0,
-                                false,
-                                0));
+                slots.add(new Slot(
+                        3,
+                        number,
+                        "srv" + number,
+                        address,
+                        admin,
+                        2,
+                        random.nextInt(3),
+                        random.nextInt(60),
+                        0,
+                        false,
+                        0));
                 if (random.nextInt(4) == 0) {
                     connected.add("srv" + number);
                 }
@@ -301,19 +282,14 @@ class SlotPlanTest {
             List<DesiredServer> instances = new ArrayList<>();
             for (int lastOctet = 1; lastOctet < 10; lastOctet++) {
                 if (random.nextBoolean()) {
-                    instances.add(
-                            new DesiredServer(
-                                    endpoint(lastOctet),
-                                    random.nextInt(3),
-                                    random.nextInt(4) == 0,
-                                    "n1/w" + lastOctet));
+                    instances.add(new DesiredServer(
+                            endpoint(lastOctet), random.nextInt(3), random.nextInt(4) == 0, "n1/w" + lastOctet));
                 }
             }
             SlotPlan plan = plan(instances, slots, connected.toArray(String[]::new));
             List<Slot> after = simulate(slots, plan, connected, "seed " + seed);
             Map<Endpoint, DesiredServer> expected = new HashMap<>();
-            instances.forEach(
-                    desiredServer -> expected.put(desiredServer.endpoint(), desiredServer));
+            instances.forEach(desiredServer -> expected.put(desiredServer.endpoint(), desiredServer));
             plan.unplaced().forEach(desiredServer -> expected.remove(desiredServer.endpoint()));
             List<Slot> serving = after.stream().filter(Slot::isInService).toList();
             assertThat(serving)
@@ -325,15 +301,14 @@ class SlotPlanTest {
                 assertThat(desiredServer.draining() || slot.weight() == desiredServer.weight())
                         .as("seed %d", seed)
                         .isTrue();
-                assertThat(slot.isDraining())
-                        .as("seed %d", seed)
-                        .isEqualTo(desiredServer.draining());
+                assertThat(slot.isDraining()).as("seed %d", seed).isEqualTo(desiredServer.draining());
             }
             // If the first plan placed every instance, a second plan must have nothing to add. If
             // some instances were left unplaced, a second plan may put them into the slots that
             // the first plan freed.
             if (plan.unplaced().isEmpty()) {
-                assertThat(plan(instances, after, connected.toArray(String[]::new)).additions())
+                assertThat(plan(instances, after, connected.toArray(String[]::new))
+                                .additions())
                         .as("seed %d", seed)
                         .isEmpty();
             }
@@ -341,8 +316,7 @@ class SlotPlanTest {
     }
 
     /** Simulates HAProxy, and returns the slots after the plan has been applied. */
-    private static List<Slot> simulate(
-            List<Slot> slots, SlotPlan plan, Set<String> connected, String seed) {
+    private static List<Slot> simulate(List<Slot> slots, SlotPlan plan, Set<String> connected, String seed) {
         Map<String, Slot> byName = new LinkedHashMap<>();
         slots.forEach(slot -> byName.put(slot.name(), slot));
         for (String command : commands(changes(plan))) {
@@ -362,18 +336,19 @@ class SlotPlanTest {
         switch (words[4]) {
             case "addr" -> {
                 assertThat(slot.isInService()).as(seed).isFalse();
-                assertThat(slot.isUnused() || !connected.contains(slot.name())).as(seed).isTrue();
+                assertThat(slot.isUnused() || !connected.contains(slot.name()))
+                        .as(seed)
+                        .isTrue();
                 address = new Endpoint(InetAddress.ofLiteral(words[5]), Integer.parseInt(words[7]));
             }
             case "weight" -> weight = words[5].equals("100%") ? 1 : Integer.parseInt(words[5]);
             default ->
-                    admin =
-                            (admin & 4)
-                                    | switch (words[5]) {
-                                        case "maint" -> 1;
-                                        case "drain" -> 8;
-                                        default -> 0;
-                                    };
+                admin = (admin & 4)
+                        | switch (words[5]) {
+                            case "maint" -> 1;
+                            case "drain" -> 8;
+                            default -> 0;
+                        };
         }
         return new Slot(
                 slot.backendId(),

@@ -33,27 +33,17 @@ class ReloadStateTest {
     }
 
     private void step(long version) {
-        var worker =
-                new Worker(
-                        workerPid,
-                        loaded,
-                        Optional.empty(),
-                        Map.of(),
-                        Map.of(),
-                        Set.of(),
-                        Map.of(),
-                        false);
+        var worker = new Worker(workerPid, loaded, Optional.empty(), Map.of(), Map.of(), Set.of(), Map.of(), false);
         var processes = new Processes(1, failing ? requested : 0, Set.of(listedWorker), Set.of());
         var written = new ConfigWriter.Written(state.onDisk().version(), null, null);
-        var seen =
-                new Observation(
-                        stopped ? null : worker,
-                        previous,
-                        false,
-                        true,
-                        loading || stopped ? null : processes,
-                        written,
-                        new Observation.Validation(null));
+        var seen = new Observation(
+                stopped ? null : worker,
+                previous,
+                false,
+                true,
+                loading || stopped ? null : processes,
+                written,
+                new Observation.Validation(null));
         state = state.next(structure(version), seen, now);
         previous = worker;
         if (state.action() == ReloadState.Action.RELOAD) {
@@ -63,14 +53,16 @@ class ReloadStateTest {
     }
 
     private void stepFor(Duration time, long version) {
-        for (long end = now + time.toNanos(); now < end; now += Duration.ofMillis(100).toNanos()) {
+        for (long end = now + time.toNanos();
+                now < end;
+                now += Duration.ofMillis(100).toNanos()) {
             step(version);
         }
     }
 
     /**
-     * A reload never takes effect if HAProxy was started with a different file, or if its container
-     * sees only a copy of the file.
+     * A reload never takes effect if HAProxy was started with a different file, or if its container sees only a copy of
+     * the file.
      */
     @Test
     void stopsRetryingWhenHaproxyDoesNotLoadFile() {

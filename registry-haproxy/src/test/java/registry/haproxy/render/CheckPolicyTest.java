@@ -11,10 +11,7 @@ import registry.haproxy.render.CheckPolicy.Admission;
 
 class CheckPolicyTest {
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     {}                    | backend web; mode http                           | ''                   | IMMEDIATE
                     {}                    | backend web; mode http; option httpchk GET /     | timeout check 2000ms | AFTER_CHECK_UNLESS_ALONE
                     {}                    | option httpchk; listen web                       | timeout check 2000ms | AFTER_CHECK
@@ -35,10 +32,7 @@ class CheckPolicyTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     {}             | ''                      | check inter 500ms fastinter 100ms fall 5 rise 2
                     {}             | ssl verify none         | check inter 2000ms fastinter 100ms downinter 1000ms fall 5 rise 2
                     {}             | inter 3s                | check fastinter 1000ms downinter 1000ms
@@ -54,11 +48,7 @@ class CheckPolicyTest {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "check, 2",
-        "inter 9s inter 300 agent-inter 1m downinter 1s, 1",
-        "inter 1m fastinter 1s, 60"
-    })
+    @CsvSource({"check, 2", "inter 9s inter 300 agent-inter 1m downinter 1s, 1", "inter 1m fastinter 1s, 60"})
     void longestIntervalConsidersEveryStateOfServer(String options, int seconds) {
         assertThat(CheckPolicy.longestInterval(" " + options)).hasSeconds(seconds);
     }

@@ -28,40 +28,32 @@ import registry.haproxy.config.ControllerConfig;
 
 @Tag("verify")
 class ConfigRendererTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     private ControllerConfig config(String services) {
         return ConfigReader.parse(
                 directory.resolve("in.yaml"),
-                "haproxy: {config: haproxy.cfg, binary: \""
-                        + RealHaproxy.binary()
-                        + "\"}\nservices:\n"
-                        + services);
+                "haproxy: {config: haproxy.cfg, binary: \"" + RealHaproxy.binary() + "\"}\nservices:\n" + services);
     }
 
-    private static Optional<DesiredServer> instance(
-            String address, int port, int weight, boolean draining) {
+    private static Optional<DesiredServer> instance(String address, int port, int weight, boolean draining) {
         return Optional.of(
-                new DesiredServer(
-                        new Endpoint(InetAddress.ofLiteral(address), port),
-                        weight,
-                        draining,
-                        "n/x"));
+                new DesiredServer(new Endpoint(InetAddress.ofLiteral(address), port), weight, draining, "n/x"));
     }
 
     @Test
     void rendersInstancesInTheirSlots() {
         var renderer = new ConfigRenderer(config("  web: {bind: ':80'}\n"));
-        String text =
-                Rendering.render(
-                        renderer,
-                        5,
-                        Map.of(
-                                "web",
-                                List.of(
-                                        Optional.empty(),
-                                        instance("10.0.0.1", 81, 3, false),
-                                        instance("fd00::1", 82, 3, true))));
+        String text = Rendering.render(
+                renderer,
+                5,
+                Map.of(
+                        "web",
+                        List.of(
+                                Optional.empty(),
+                                instance("10.0.0.1", 81, 3, false),
+                                instance("fd00::1", 82, 3, true))));
         assertThat(text)
                 .contains(
                         "    set-var proc.cfgver int(5)\n",
@@ -72,9 +64,7 @@ class ConfigRendererTest {
 
     @Test
     void rendersBackendForBackupDatacenter() {
-        ControllerConfig config =
-                config(
-                        """
+        ControllerConfig config = config("""
                           web: {bind: ':80', backup: dc2}
                           shop: {route: {hosts: [shop.example.org], frontend: public}, backup: dc2}
                         frontends:
@@ -92,28 +82,23 @@ class ConfigRendererTest {
     }
 
     /**
-     * Failover goes from the local zone to all zones and then to another datacenter. HAProxy must
-     * accept the chain with and without a template.
+     * Failover goes from the local zone to all zones and then to another datacenter. HAProxy must accept the chain with
+     * and without a template.
      */
     @Test
     void rendersChainOfBackups() throws IOException {
-        String services =
-                """
+        String services = """
                   near: {service: web, node_meta: {zone: a}, bind: ':10090', backup: all}
                   all: {service: web, bind: ':10091', backup: dc2}
                 """;
         ControllerConfig config = config(services);
         String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
         assertThat(text)
-                .containsSubsequence(
-                        "\nbackend near\n", "    server all unix@/run/haproxy/registry-")
-                .containsSubsequence(
-                        "\nbackend all\n", "    server dc2 unix@/run/haproxy/registry-")
+                .containsSubsequence("\nbackend near\n", "    server all unix@/run/haproxy/registry-")
+                .containsSubsequence("\nbackend all\n", "    server dc2 unix@/run/haproxy/registry-")
                 .contains("\nfrontend all:standby\n", "\nfrontend all-dc2:standby\n");
         assertThat(Rendering.validate(config, text)).as(text).isNull();
-        Files.writeString(
-                directory.resolve("t"),
-                """
+        Files.writeString(directory.resolve("t"), """
                 defaults
                   mode http
                   timeout connect 1s
@@ -125,13 +110,10 @@ class ConfigRendererTest {
                 backend all
                   @servers all
                 """);
-        config =
-                ConfigReader.parse(
-                        directory.resolve("in.yaml"),
-                        "haproxy: {config: haproxy.cfg, template: t}\nservices:\n" + services);
+        config = ConfigReader.parse(
+                directory.resolve("in.yaml"), "haproxy: {config: haproxy.cfg, template: t}\nservices:\n" + services);
         text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
-        assertThat(text)
-                .contains("    server all unix@/run/haproxy/registry-", "\nbackend all-dc2\n");
+        assertThat(text).contains("    server all unix@/run/haproxy/registry-", "\nbackend all-dc2\n");
         assertThat(Rendering.validate(config, text)).as(text).isNull();
     }
 
@@ -139,47 +121,35 @@ class ConfigRendererTest {
     void versionDependsOnlyOnStructure() {
         var renderer = new ConfigRenderer(config("  web: {bind: ':80'}\n"));
         long version = renderer.structure(Map.of("web", 8)).version();
-        assertThat(
-                        new ConfigRenderer(config("  web: {bind: ':80'}\n"))
-                                .structure(Map.of("web", 8))
-                                .version())
+        assertThat(new ConfigRenderer(config("  web: {bind: ':80'}\n"))
+                        .structure(Map.of("web", 8))
+                        .version())
                 .isEqualTo(version);
         assertThat(renderer.structure(Map.of("web", 16)).version()).isNotEqualTo(version);
-        assertThat(
-                        new ConfigRenderer(config("  web: {bind: ':81'}\n"))
-                                .structure(Map.of("web", 8))
-                                .version())
+        assertThat(new ConfigRenderer(config("  web: {bind: ':81'}\n"))
+                        .structure(Map.of("web", 8))
+                        .version())
                 .isNotEqualTo(version);
     }
 
     /**
-     * Two HAProxy instances must map the same hash to the same backend address, even if they have
-     * assigned different server IDs to that address.
+     * Two HAProxy instances must map the same hash to the same backend address, even if they have assigned different
+     * server IDs to that address.
      */
     @Test
     void consistentHashUsesAddressFromHaproxy3() {
         ControllerConfig config = config("  web: {bind: ':80', backend: [hash-type consistent]}\n");
-        assertThat(
-                        Rendering.render(
-                                new ConfigRenderer(config, Version.parse("3.0.11")),
-                                1,
-                                singleInstance("web")))
+        assertThat(Rendering.render(new ConfigRenderer(config, Version.parse("3.0.11")), 1, singleInstance("web")))
                 .contains(" weight 1 hash-key addr-port check ");
-        assertThat(
-                        Rendering.render(
-                                new ConfigRenderer(config, Version.parse("2.8.12")),
-                                1,
-                                singleInstance("web")))
+        assertThat(Rendering.render(new ConfigRenderer(config, Version.parse("2.8.12")), 1, singleInstance("web")))
                 .doesNotContain("hash-key");
     }
 
     @Test
     void keepsHashKeyOfDefaultServer() {
-        ControllerConfig config =
-                config("  web: {backend: [hash-type consistent, default-server hash-key addr]}\n");
+        ControllerConfig config = config("  web: {backend: [hash-type consistent, default-server hash-key addr]}\n");
         var renderer = new ConfigRenderer(config, Version.parse("3.0.11"));
-        assertThat(Rendering.render(renderer, 1, singleInstance("web")))
-                .doesNotContain("addr-port");
+        assertThat(Rendering.render(renderer, 1, singleInstance("web"))).doesNotContain("addr-port");
     }
 
     private static Map<String, List<Optional<DesiredServer>>> singleInstance(String key) {
@@ -188,10 +158,7 @@ class ConfigRendererTest {
 
     /** Only a frontend in which the user wrote no line, including its backends, may forward. */
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     ''                                  | defaults;@defaults;listen other;mode tcp | true
                     ''                                  | defaults;@defaults;option forwardfor     | false
                     ''                                  | backend web;mode http;@servers web       | false
@@ -203,14 +170,11 @@ class ConfigRendererTest {
                     balance: hash ssl_fc_sni            | ''                                       | false
                     balance: leastconn                  | ''                                       | true
                     """)
-    void forwardsOnlyWhereEveryLineIsGenerated(String setting, String template, boolean forwards)
-            throws IOException {
+    void forwardsOnlyWhereEveryLineIsGenerated(String setting, String template, boolean forwards) throws IOException {
         Files.writeString(directory.resolve("t"), template.replace(';', '\n'));
-        ControllerConfig config =
-                ConfigReader.parse(
-                        directory.resolve("in.yaml"),
-                        "haproxy: {template: t}\nservices: {web: {bind: ':80', %s}}"
-                                .formatted(setting));
+        ControllerConfig config = ConfigReader.parse(
+                directory.resolve("in.yaml"),
+                "haproxy: {template: t}\nservices: {web: {bind: ':80', %s}}".formatted(setting));
         String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
         assertThat(text.contains("idle-close-on-response")).isEqualTo(forwards);
         assertThat(text.contains("use-server")).isEqualTo(forwards);
@@ -226,14 +190,12 @@ class ConfigRendererTest {
     }
 
     /**
-     * The user's global directives take precedence, so that an existing HAProxy installation keeps
-     * its limits and socket permissions when it is migrated to registry-haproxy.
+     * The user's global directives take precedence, so that an existing HAProxy installation keeps its limits and
+     * socket permissions when it is migrated to registry-haproxy.
      */
     @Test
     void userGlobalDirectivesOverrideDefaults() throws IOException {
-        Files.writeString(
-                directory.resolve("haproxy.tmpl"),
-                """
+        Files.writeString(directory.resolve("haproxy.tmpl"), """
                 global
                     maxconn 20000
                     stats socket /run/a.sock mode 660  level admin
@@ -249,18 +211,12 @@ class ConfigRendererTest {
                     bind :10087
                     @servers http-in
                 """);
-        ControllerConfig config =
-                ConfigReader.parse(
-                        directory.resolve("in.yaml"),
-                        """
+        ControllerConfig config = ConfigReader.parse(directory.resolve("in.yaml"), """
                         haproxy: {config: haproxy.cfg, template: haproxy.tmpl, socket: /run/a.sock, state_file: /s}
                         services: {http-in: {service: web}}
                         """);
-        String text =
-                Rendering.render(
-                        new ConfigRenderer(config),
-                        1,
-                        Map.of("http-in", List.of(instance("10.0.0.1", 80, 1, false))));
+        String text = Rendering.render(
+                new ConfigRenderer(config), 1, Map.of("http-in", List.of(instance("10.0.0.1", 80, 1, false))));
         assertThat(text)
                 .containsOnlyOnce("    maxconn")
                 .containsOnlyOnce("stats socket")
@@ -274,15 +230,13 @@ class ConfigRendererTest {
     }
 
     /**
-     * The generated file must be validated together with the other files that HAProxy loads. This
-     * test uses the layout of Red Hat's systemd unit, which loads a main file and a {@code conf.d}
-     * directory. The generated file is written to that directory.
+     * The generated file must be validated together with the other files that HAProxy loads. This test uses the layout
+     * of Red Hat's systemd unit, which loads a main file and a {@code conf.d} directory. The generated file is written
+     * to that directory.
      */
     @Test
     void validatesTogetherWithOtherConfigFiles() throws IOException {
-        Files.writeString(
-                directory.resolve("haproxy.cfg"),
-                """
+        Files.writeString(directory.resolve("haproxy.cfg"), """
                 defaults
                     mode http
                     timeout connect 5s
@@ -299,22 +253,16 @@ class ConfigRendererTest {
         Path confDirectory = Files.createDirectory(directory.resolve("conf.d"));
         Files.writeString(confDirectory.resolve("web.cfg"), "an earlier version");
         Files.writeString(confDirectory.resolve("web.cfg.orig"), "not read");
-        ControllerConfig config =
-                ConfigReader.parse(
-                        directory.resolve("in.yaml"),
-                        """
+        ControllerConfig config = ConfigReader.parse(directory.resolve("in.yaml"), """
                         haproxy:
                           config: conf.d/web.cfg
                           files: [haproxy.cfg, conf.d]
                           template: web.tmpl
                           binary: "%s"
                         services: {web: {}}
-                        """
-                                .formatted(RealHaproxy.binary()));
+                        """.formatted(RealHaproxy.binary()));
 
-        String text =
-                Rendering.render(
-                        new ConfigRenderer(config), 1, Map.of("web", List.of(Optional.empty())));
+        String text = Rendering.render(new ConfigRenderer(config), 1, Map.of("web", List.of(Optional.empty())));
         assertThat(Rendering.validate(config, text)).isNull();
         assertThat(Rendering.validate(config, "\n" + text.replace("disabled", "nothing")))
                 .startsWith("haproxy -c: \"server srv1 127.0.0.1:1 id 1 weight 1 nothing check")
@@ -323,20 +271,16 @@ class ConfigRendererTest {
     }
 
     private String global(String line) {
-        ControllerConfig config =
-                ConfigReader.parse(
-                        directory.resolve("in.yaml"),
-                        "haproxy: {global: [%s]}\nservices: {web: {bind: ':80'}}\n"
-                                .formatted(line));
+        ControllerConfig config = ConfigReader.parse(
+                directory.resolve("in.yaml"),
+                "haproxy: {global: [%s]}\nservices: {web: {bind: ':80'}}\n".formatted(line));
         return Rendering.render(new ConfigRenderer(config), 1, Map.of());
     }
 
     /** HAProxy must accept the configuration generated for these services without a warning. */
     @Test
     void haproxyAcceptsAllGeneratedDirectives() throws IOException {
-        ControllerConfig config =
-                config(
-                        """
+        ControllerConfig config = config("""
                           web:
                             bind: [":10080", "[::1]:10081"]
                             balance: leastconn
@@ -353,39 +297,31 @@ class ConfigRendererTest {
                         """);
         Map<String, List<Optional<DesiredServer>>> slots = new LinkedHashMap<>();
         config.services()
-                .forEach(service ->
-                        slots.put(
-                                service.key(),
-                                List.of(
-                                        instance("10.0.0.1", 65535, 256, false),
-                                        instance("fd00::1", 1, 0, true),
-                                        Optional.empty())));
+                .forEach(service -> slots.put(
+                        service.key(),
+                        List.of(
+                                instance("10.0.0.1", 65535, 256, false),
+                                instance("fd00::1", 1, 0, true),
+                                Optional.empty())));
         String text = Rendering.render(new ConfigRenderer(config), 281474976710655L, slots);
         assertThat(Rendering.validate(config, text)).as(text).isNull();
         Path state = Files.writeString(directory.resolve("state"), "1\n");
-        Path file =
-                Files.writeString(
-                        directory.resolve("all.cfg"),
-                        text.replaceAll("server-state-file \\S+", "server-state-file " + state));
-        Process strict =
-                new ProcessBuilder(RealHaproxy.binary(), "-dW", "-W", "-c", "-f", file.toString())
-                        .redirectErrorStream(true)
-                        .start();
+        Path file = Files.writeString(
+                directory.resolve("all.cfg"), text.replaceAll("server-state-file \\S+", "server-state-file " + state));
+        Process strict = new ProcessBuilder(RealHaproxy.binary(), "-dW", "-W", "-c", "-f", file.toString())
+                .redirectErrorStream(true)
+                .start();
         assertThat(new String(strict.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
                 .doesNotContain("[WARNING]", "[ALERT]");
     }
 
     @Test
     void reportsUnsupportedHaproxyVersion() throws IOException {
-        Path old =
-                Files.writeString(
-                        directory.resolve("haproxy"),
-                        "#!/bin/sh\necho 'HA-Proxy version 2.2.9-2 2021/02/06'\n[ $1 = -v ]\n");
+        Path old = Files.writeString(
+                directory.resolve("haproxy"), "#!/bin/sh\necho 'HA-Proxy version 2.2.9-2 2021/02/06'\n[ $1 = -v ]\n");
         assertThat(old.toFile().setExecutable(true)).isTrue();
-        ControllerConfig config =
-                ConfigReader.parse(
-                        directory.resolve("in.yaml"),
-                        "haproxy: {binary: %s}\nservices: {web: {bind: ':80'}}\n".formatted(old));
+        ControllerConfig config = ConfigReader.parse(
+                directory.resolve("in.yaml"), "haproxy: {binary: %s}\nservices: {web: {bind: ':80'}}\n".formatted(old));
         assertThat(new ConfigFile(config.haproxy()).validate("", directory.resolve("c")))
                 .isEqualTo(old + " is HAProxy 2.2.9, but 2.6 or later is required");
     }
@@ -393,25 +329,20 @@ class ConfigRendererTest {
     @Test
     @Timeout(60)
     void killsValidationThatHangsWithItsOutputOpen() throws IOException {
-        Path hanging =
-                Files.writeString(directory.resolve("haproxy"), "#!/bin/sh\nexec tail -f \"$0\"\n");
+        Path hanging = Files.writeString(directory.resolve("haproxy"), "#!/bin/sh\nexec tail -f \"$0\"\n");
         assertThat(hanging.toFile().setExecutable(true)).isTrue();
-        ControllerConfig config =
-                ConfigReader.parse(
-                        directory.resolve("in.yaml"),
-                        "haproxy: {binary: %s}\nservices: {web: {bind: ':80'}}\n"
-                                .formatted(hanging));
+        ControllerConfig config = ConfigReader.parse(
+                directory.resolve("in.yaml"),
+                "haproxy: {binary: %s}\nservices: {web: {bind: ':80'}}\n".formatted(hanging));
         Path candidate = directory.resolve("candidate.cfg");
 
-        String error =
-                new ConfigFile(config.haproxy(), Duration.ofMillis(100)).validate("", candidate);
+        String error = new ConfigFile(config.haproxy(), Duration.ofMillis(100)).validate("", candidate);
 
         assertThat(error).isEqualTo("haproxy -c timed out");
         assertThat(candidate).doesNotExist();
-        await().until(() ->
-                ProcessHandle.current()
-                        .children()
-                        .flatMap(child -> child.info().commandLine().stream())
-                        .noneMatch(command -> command.contains(hanging.toString())));
+        await().until(() -> ProcessHandle.current()
+                .children()
+                .flatMap(child -> child.info().commandLine().stream())
+                .noneMatch(command -> command.contains(hanging.toString())));
     }
 }

@@ -12,8 +12,7 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.HaproxyVersion;
 
 class HeldSelectorsTest {
-    private static final String CONFIG =
-            """
+    private static final String CONFIG = """
             frontends: {web: {bind: ":80"}, lan: {bind: ":81"}}
             services:
               a: {tags: v1, bind: ":82", backup: dc2, route: {frontend: web, hosts: a.org}}
@@ -26,10 +25,7 @@ class HeldSelectorsTest {
 
     /** Each row replaces some text, and lists the backends that then hold a changed selector. */
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     a.org | a.org | ''
                     a.org | [a.org, www.a.org] | ''
                     a.org | www.a.org | a a-dc2
@@ -43,8 +39,7 @@ class HeldSelectorsTest {
                     backup: dc2 | backup: dc2, server_tls: {ca: ca.pem} | a a-dc2
                     """)
     void holdsSelectorIfOldRoutesOrSettingsDoNotFitIt(String old, String edited, String held) {
-        Structure running =
-                new ConfigRenderer(parse(CONFIG), HaproxyVersion.MIN_SUPPORTED).structure(Map.of());
+        Structure running = new ConfigRenderer(parse(CONFIG), HaproxyVersion.MIN_SUPPORTED).structure(Map.of());
         String text = CONFIG.replace(old, edited);
 
         assertThat(HeldSelectors.of(running, parse(text).services())).isEmpty();

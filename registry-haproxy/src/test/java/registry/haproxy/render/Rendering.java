@@ -16,9 +16,7 @@ public final class Rendering {
 
     /** Returns {@code haproxy.cfg} with the given instance, or none, in each slot of a backend. */
     public static String render(
-            ConfigRenderer renderer,
-            long version,
-            Map<String, List<Optional<DesiredServer>>> slots) {
+            ConfigRenderer renderer, long version, Map<String, List<Optional<DesiredServer>>> slots) {
         Map<String, Integer> counts = new HashMap<>();
         Map<String, Map<Integer, DesiredServer>> layout = new HashMap<>();
         slots.forEach((key, instances) -> {

@@ -27,14 +27,10 @@ class RouteMapsTest {
     }
 
     private static String lookUp(Map<String, String> map, String request) {
-        return Stream.of(
-                        request,
-                        request.replaceFirst("\\w+", "*"),
-                        request.replaceFirst("[^/]+", "*"))
-                .flatMap(text ->
-                        map.keySet().stream()
-                                .filter(text::startsWith)
-                                .sorted(Comparator.comparingInt(String::length).reversed()))
+        return Stream.of(request, request.replaceFirst("\\w+", "*"), request.replaceFirst("[^/]+", "*"))
+                .flatMap(text -> map.keySet().stream()
+                        .filter(text::startsWith)
+                        .sorted(Comparator.comparingInt(String::length).reversed()))
                 .findFirst()
                 .map(map::get)
                 .orElse("default");
@@ -52,15 +48,7 @@ class RouteMapsTest {
             Map<String, String> before = randomMap();
             Map<String, String> after = randomMap();
             var worker =
-                    new Worker(
-                            1,
-                            1,
-                            Optional.empty(),
-                            Map.of(),
-                            Map.of(),
-                            Set.of(),
-                            Map.of("file", before),
-                            false);
+                    new Worker(1, 1, Optional.empty(), Map.of(), Map.of(), Set.of(), Map.of("file", before), false);
             Map<String, String> map = new TreeMap<>(before);
             for (SlotChange change : new RouteMaps(Map.of("file", after)).changes(worker)) {
                 String[] words = change.commands().getFirst().text().split(" ");
@@ -81,10 +69,9 @@ class RouteMapsTest {
             for (String other : KEYS) {
                 Map<String, String> both = new TreeMap<>(Map.of(key, "key"));
                 both.put(other, "other");
-                boolean takesRequest =
-                        REQUESTS.stream()
-                                .filter(each -> lookUp(Map.of(other, ""), each).isEmpty())
-                                .anyMatch(each -> lookUp(both, each).equals("key"));
+                boolean takesRequest = REQUESTS.stream()
+                        .filter(each -> lookUp(Map.of(other, ""), each).isEmpty())
+                        .anyMatch(each -> lookUp(both, each).equals("key"));
                 assertThat(RouteMaps.shadows(key, other))
                         .as("%s over %s", key, other)
                         .isEqualTo(takesRequest);

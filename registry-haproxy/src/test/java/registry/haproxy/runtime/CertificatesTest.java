@@ -16,11 +16,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.haproxy.RecordingRuntimeApi;
 
-/**
- * The certificate is behind three links: {@code etc/site.pem}, {@code live} and {@code v2/a.pem}.
- */
+/** The certificate is behind three links: {@code etc/site.pem}, {@code live} and {@code v2/a.pem}. */
 class CertificatesTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private Instant loadedAt;
 
     @BeforeEach

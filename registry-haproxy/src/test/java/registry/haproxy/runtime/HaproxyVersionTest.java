@@ -15,20 +15,20 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Tag("verify")
 class HaproxyVersionTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @Test
     void missingBinaryHasNoVersion() {
-        assertThat(HaproxyVersion.ofBinary(directory.resolve("missing").toString())).isEmpty();
+        assertThat(HaproxyVersion.ofBinary(directory.resolve("missing").toString()))
+                .isEmpty();
     }
 
     @Test
     void hangingQueryIsKilledAndNextOneSucceeds() throws IOException {
         Path binary = directory.resolve("haproxy");
         Path pidFile = Path.of(binary + ".pid");
-        Files.writeString(
-                binary,
-                """
+        Files.writeString(binary, """
                 #!/bin/sh
                 [ -e "$0.pid" ] && echo 'HAProxy version 3.0.11-1 2025/06/02' && exit
                 echo $$ >"$0.pid"
@@ -37,7 +37,8 @@ class HaproxyVersionTest {
         assertThat(binary.toFile().setExecutable(true)).isTrue();
 
         assertTimeoutPreemptively(
-                WAKEUP_TIMEOUT, () -> assertThat(HaproxyVersion.ofBinary(binary.toString())).isEmpty());
+                WAKEUP_TIMEOUT,
+                () -> assertThat(HaproxyVersion.ofBinary(binary.toString())).isEmpty());
 
         long pid = Long.parseLong(Files.readString(pidFile).strip());
         await().atMost(WAKEUP_TIMEOUT).until(() -> ProcessHandle.of(pid).isEmpty());

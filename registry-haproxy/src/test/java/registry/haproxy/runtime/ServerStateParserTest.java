@@ -9,8 +9,7 @@ class ServerStateParserTest {
     /** Each column has a different value, because most components of a slot have the same type. */
     @Test
     void readsEachColumnIntoItsComponent() throws IOException {
-        String reply =
-                """
+        String reply = """
                 1
                 # be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight \
                 srv_iweight srv_time_since_last_change srv_check_status srv_agent_state srv_port \

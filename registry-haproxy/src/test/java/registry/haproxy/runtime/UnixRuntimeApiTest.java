@@ -21,13 +21,14 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * Tests the Runtime API client against a fake Unix socket server that imitates HAProxy's replies
- * and failure modes.
- */
+/** Tests the Runtime API client against a fake Unix socket server that imitates HAProxy's replies and failure modes. */
 class UnixRuntimeApiTest {
-    @TempDir private Path directory;
-    @AutoClose private ServerSocketChannel server;
+    @TempDir
+    private Path directory;
+
+    @AutoClose
+    private ServerSocketChannel server;
+
     private Path socket;
 
     @BeforeEach
@@ -46,22 +47,20 @@ class UnixRuntimeApiTest {
     }
 
     /**
-     * Accepts one client in the background and responds to each of its commands with the next
-     * reply, regardless of the command. Closes the connection after the last reply.
+     * Accepts one client in the background and responds to each of its commands with the next reply, regardless of the
+     * command. Closes the connection after the last reply.
      */
     private void serveReplies(String... replies) {
-        Thread.ofVirtual()
-                .start(() -> {
-                    try (SocketChannel client = server.accept()) {
-                        for (String reply : replies) {
-                            client.read(ByteBuffer.allocate(1000));
-                            client.write(
-                                    ByteBuffer.wrap(reply.getBytes(StandardCharsets.US_ASCII)));
-                        }
-                    } catch (IOException e) {
-                        // The test has finished and closed the socket.
-                    }
-                });
+        Thread.ofVirtual().start(() -> {
+            try (SocketChannel client = server.accept()) {
+                for (String reply : replies) {
+                    client.read(ByteBuffer.allocate(1000));
+                    client.write(ByteBuffer.wrap(reply.getBytes(StandardCharsets.US_ASCII)));
+                }
+            } catch (IOException e) {
+                // The test has finished and closed the socket.
+            }
+        });
     }
 
     @Test
@@ -78,20 +77,18 @@ class UnixRuntimeApiTest {
         serveReplies("\n> ", "half");
         try (RuntimeApi.Session session = api().connect()) {
             assertThatThrownBy(() -> session.send("one"))
-                    .hasMessageContaining(
-                            "closed the connection while running the command \"one\"");
+                    .hasMessageContaining("closed the connection while running the command \"one\"");
         }
     }
 
     @Test
     void failsWhenReadTimesOut() {
-        assertThatThrownBy(() -> apiWithShortTimeout().connect())
-                .hasMessageContaining("is not responding");
+        assertThatThrownBy(() -> apiWithShortTimeout().connect()).hasMessageContaining("is not responding");
     }
 
     /**
-     * Connecting must fail instead of blocking forever when the accept backlog is full. The backlog
-     * fills up when HAProxy is stopped with SIGSTOP.
+     * Connecting must fail instead of blocking forever when the accept backlog is full. The backlog fills up when
+     * HAProxy is stopped with SIGSTOP.
      */
     @Test
     void failsWhenAcceptBacklogIsFull() throws IOException {
@@ -107,8 +104,7 @@ class UnixRuntimeApiTest {
                     break;
                 }
             }
-            assertThatThrownBy(() -> apiWithShortTimeout().connect())
-                    .isInstanceOf(IOException.class);
+            assertThatThrownBy(() -> apiWithShortTimeout().connect()).isInstanceOf(IOException.class);
         } finally {
             for (SocketChannel channel : waiting) {
                 channel.close();
@@ -121,8 +117,7 @@ class UnixRuntimeApiTest {
     void rejectsCommandWithUnsafeCharacters(String command) throws IOException {
         serveReplies("\n> ");
         try (RuntimeApi.Session session = api().connect()) {
-            assertThatThrownBy(() -> session.send(command))
-                    .isInstanceOf(IllegalArgumentException.class);
+            assertThatThrownBy(() -> session.send(command)).isInstanceOf(IllegalArgumentException.class);
         }
     }
 }

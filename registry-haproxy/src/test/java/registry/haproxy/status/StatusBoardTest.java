@@ -51,14 +51,15 @@ import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.Worker;
 
 class StatusBoardTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
+
     private final ErrorRateTracker errorRates = new ErrorRateTracker();
 
     private ControllerConfig config(int port) {
         return ConfigReader.parse(
                 directory.resolve("in.yaml"),
-                "agents: [http://127.0.0.1:%d]\ndata_dir: data\nservices: {web: {bind: ':80'}}\n"
-                        .formatted(port));
+                "agents: [http://127.0.0.1:%d]\ndata_dir: data\nservices: {web: {bind: ':80'}}\n".formatted(port));
     }
 
     private static Endpoint endpoint(int lastOctet) {
@@ -66,18 +67,7 @@ class StatusBoardTest {
     }
 
     private static Slot slot(int number, int lastOctet, int admin, int operational, int check) {
-        return new Slot(
-                3,
-                number,
-                "srv" + number,
-                endpoint(lastOctet),
-                admin,
-                operational,
-                1,
-                9,
-                check,
-                false,
-                0);
+        return new Slot(3, number, "srv" + number, endpoint(lastOctet), admin, operational, 1, 9, check, false, 0);
     }
 
     private ObjectNode report(ControllerConfig config, int instanceCount, List<Slot> slots) {
@@ -94,23 +84,15 @@ class StatusBoardTest {
         for (int lastOctet = 1; lastOctet <= instanceCount; lastOctet++) {
             servers.add(new DesiredServer(endpoint(lastOctet), 1, false, "n" + lastOctet + "/web"));
         }
-        var response =
-                new HealthResponse(
-                        servers,
-                        Set.of(),
-                        Set.of(),
-                        Set.of(),
-                        List.of(new SkippedInstance("n0/web", "no address")));
+        var response = new HealthResponse(
+                servers, Set.of(), Set.of(), Set.of(), List.of(new SkippedInstance("n0/web", "no address")));
         desired.applyResponse(config.services().getFirst(), response, 1);
         ServiceConfig web = config.services().getFirst();
         var comparison = ServerComparison.of(desired.view(web), slots);
         comparison.updateFailureWindow(errorRates);
         return new StatusBoard(directory)
                 .latest()
-                .withServices(
-                        List.of(
-                                StatusBoard.describe(
-                                        comparison, List.of(), false, null, errorRates)));
+                .withServices(List.of(StatusBoard.describe(comparison, List.of(), false, null, errorRates)));
     }
 
     @ParameterizedTest
@@ -121,8 +103,7 @@ class StatusBoardTest {
         sampleCounters(5, "web,BACKEND,1000,1000,%d,%d".formatted(failures, 1000 - failures));
 
         assertThat(web().path("failedPercent").asInt()).isEqualTo(percent);
-        assertThat(web().path("failingSince").textValue())
-                .isEqualTo(percent > 0 ? "1970-01-01T00:00:04.000Z" : null);
+        assertThat(web().path("failingSince").textValue()).isEqualTo(percent > 0 ? "1970-01-01T00:00:04.000Z" : null);
     }
 
     @Test
@@ -132,39 +113,15 @@ class StatusBoardTest {
         var board = new StatusBoard(directory);
         var renderer = new ConfigRenderer(config(1), HaproxyVersion.MIN_SUPPORTED);
         var views = desired.views(renderer.config().services());
-        try (var monitor =
-                new StatusMonitor(
-                        new RecordingRuntimeApi(),
-                        desired,
-                        new OldWorkers(directory),
-                        board,
-                        clock,
-                        _ -> {})) {
-            monitor.update(
-                    new PassResult(
-                            renderer,
-                            null,
-                            views,
-                            null,
-                            false,
-                            new PassResult.Reloads(0, false),
-                            0,
-                            null,
-                            List.of()));
+        try (var monitor = new StatusMonitor(
+                new RecordingRuntimeApi(), desired, new OldWorkers(directory), board, clock, _ -> {})) {
+            monitor.update(new PassResult(
+                    renderer, null, views, null, false, new PassResult.Reloads(0, false), 0, null, List.of()));
             clock.advance(Duration.ofSeconds(1));
             assertThat(board.latest().services()).isEmpty();
 
-            monitor.update(
-                    new PassResult(
-                            renderer,
-                            null,
-                            views,
-                            null,
-                            false,
-                            new PassResult.Reloads(0, false),
-                            0,
-                            "no response",
-                            List.of()));
+            monitor.update(new PassResult(
+                    renderer, null, views, null, false, new PassResult.Reloads(0, false), 0, "no response", List.of()));
             clock.advance(Duration.ofSeconds(1));
             assertThat(board.latest().services()).hasSize(1);
             assertThat(board.latest().problem()).isEqualTo("no response");
@@ -195,12 +152,7 @@ class StatusBoardTest {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "299, 1, outage, false",
-        "300, 1, none, false",
-        "15, 2, none, true",
-        "14, 2, outage, false"
-    })
+    @CsvSource({"299, 1, outage, false", "300, 1, none, false", "15, 2, none, true", "14, 2, outage, false"})
     void outageEndsWithoutRequestsIfItExpiresOrItsServerIsReplaced(
             int idleSeconds, int server, String impact, boolean succeeding) throws IOException {
         sampleCounters(0, "web,BACKEND,0,0,0");
@@ -230,10 +182,8 @@ class StatusBoardTest {
 
     @Test
     void failuresDoNotFollowABackendToAnotherService() throws IOException {
-        ControllerConfig green =
-                ConfigReader.parse(
-                        directory.resolve("in.yaml"),
-                        "data_dir: data\nservices: {web: {service: green, bind: ':80'}}");
+        ControllerConfig green = ConfigReader.parse(
+                directory.resolve("in.yaml"), "data_dir: data\nservices: {web: {service: green, bind: ':80'}}");
         List<Slot> oldServers = List.of(slot(1, 9, 0, 2, 6));
         List<Slot> newServers = List.of(slot(1, 1, 0, 2, 6));
         sampleCounters(0, "web,BACKEND,0,0,0");
@@ -265,18 +215,12 @@ class StatusBoardTest {
         "0, 0, 2, false, outage"
     })
     void restartOfTheServerEndsOnlyAnOutageOfConnections(
-            int refused, int unconnected, int aborted, boolean restarts, String impact)
-            throws IOException {
+            int refused, int unconnected, int aborted, boolean restarts, String impact) throws IOException {
         ControllerConfig config = config(1);
         for (int second = 0; second <= 50; second++) {
             int failing = Math.min(second, 20);
-            String reply =
-                    "# pxname,svname,stot,econ,eresp\nweb,srv1,%1$d,%2$d,0\nweb,BACKEND,%1$d,%3$d,%4$d"
-                            .formatted(
-                                    2 * failing,
-                                    refused * failing,
-                                    unconnected * failing,
-                                    aborted * failing);
+            String reply = "# pxname,svname,stot,econ,eresp\nweb,srv1,%1$d,%2$d,0\nweb,BACKEND,%1$d,%3$d,%4$d"
+                    .formatted(2 * failing, refused * failing, unconnected * failing, aborted * failing);
             errorRates.sample(_ -> reply, SECONDS.toNanos(second), Instant.ofEpochSecond(second));
             boolean isDown = restarts && second == 25;
             fullReport(config, 1, List.of(slot(1, 1, 0, isDown ? 0 : 2, 6)));
@@ -287,9 +231,7 @@ class StatusBoardTest {
     @Test
     void tcpConnectionThatFailsLaterIsNotASuccess() throws IOException {
         for (int second = 0; second <= 30; second++) {
-            String reply =
-                    "# pxname,svname,stot,econ\nweb,BACKEND,%d,%d"
-                            .formatted((second + 3) / 6, second / 6);
+            String reply = "# pxname,svname,stot,econ\nweb,BACKEND,%d,%d".formatted((second + 3) / 6, second / 6);
             errorRates.sample(_ -> reply, SECONDS.toNanos(second), Instant.EPOCH);
         }
         assertThat(web().path("failureImpact").asText()).isEqualTo("outage");
@@ -303,48 +245,43 @@ class StatusBoardTest {
      * Makes the error rate tracker take a sample of the given counters.
      *
      * @param seconds the time of the sample
-     * @param rows space-separated rows of the form {@code backend,server,stot,req_tot,hrsp_5xx},
-     *     optionally followed by {@code hrsp_2xx}
+     * @param rows space-separated rows of the form {@code backend,server,stot,req_tot,hrsp_5xx}, optionally followed by
+     *     {@code hrsp_2xx}
      */
     private void sampleCounters(int seconds, String rows) throws IOException {
         String reply = "# pxname,svname,stot,req_tot,hrsp_5xx,hrsp_2xx\n" + rows.replace(' ', '\n');
         errorRates.sample(
-                new RecordingRuntimeApi().reply("show stat -1 6 -1 no-maint", reply).connect(),
+                new RecordingRuntimeApi()
+                        .reply("show stat -1 6 -1 no-maint", reply)
+                        .connect(),
                 SECONDS.toNanos(seconds),
                 Instant.ofEpochSecond(seconds));
     }
 
     @Test
     void listsEachDifferenceFromCatalog() {
-        List<Slot> slots =
-                List.of(
-                        slot(1, 1, 0, 2, 6),
-                        slot(2, 2, 0, 0, 8),
-                        slot(3, 3, 8, 2, 6),
-                        slot(4, 4, 1, 2, 6),
-                        slot(5, 9, 0, 2, 6));
+        List<Slot> slots = List.of(
+                slot(1, 1, 0, 2, 6),
+                slot(2, 2, 0, 0, 8),
+                slot(3, 3, 8, 2, 6),
+                slot(4, 4, 1, 2, 6),
+                slot(5, 9, 0, 2, 6));
         JsonNode web = report(config(1), 4, slots).path("services").path(0);
-        assertThat(web.toString())
-                .startsWith(
-                        """
+        assertThat(web.toString()).startsWith("""
                         {"key":"web","service":"web","datacenter":null,"instances":4,"up":1,"down":1,"drained":1,"skipped":1,"stale":false,\
-                        """
-                                .strip());
+                        """.strip());
         assertThat(web.path("differences"))
-                .extracting(difference ->
-                        difference.path("server").asText()
-                                + " "
-                                + difference.path("state").asText())
+                .extracting(difference -> difference.path("server").asText()
+                        + " "
+                        + difference.path("state").asText())
                 .containsExactly("n2/web down", "n4/web missing", "srv5 extra", "n0/web skipped");
-        assertThat(web.path("differences").path(0).path("reason").asText())
-                .isEqualTo("connection failed");
+        assertThat(web.path("differences").path(0).path("reason").asText()).isEqualTo("connection failed");
     }
 
     @Test
     void publishesStateAndWeightOfEachServer() {
-        JsonNode web =
-                report(config(1), 2, List.of(slot(1, 1, 0, 2, 6), slot(2, 2, 8, 2, 6)))
-                        .at("/services/0");
+        JsonNode web = report(config(1), 2, List.of(slot(1, 1, 0, 2, 6), slot(2, 2, 8, 2, 6)))
+                .at("/services/0");
 
         assertThat(web.path("servers"))
                 .extracting(JsonNode::toString)
@@ -355,10 +292,7 @@ class StatusBoardTest {
 
     @Test
     void listsOwnFrontendRoutesAndDefaultRoute() {
-        ControllerConfig config =
-                ConfigReader.parse(
-                        directory.resolve("in.yaml"),
-                        """
+        ControllerConfig config = ConfigReader.parse(directory.resolve("in.yaml"), """
                         data_dir: data
                         frontends:
                           public: {bind: ":80", default: web}
@@ -412,20 +346,16 @@ class StatusBoardTest {
         }
 
         assertThat(ReportPublisher.bounded(parse(status)).path("services"))
-                .extracting(service ->
-                        service.path("servers").size() + " " + service.has("detailsOmitted"))
+                .extracting(service -> service.path("servers").size() + " " + service.has("detailsOmitted"))
                 .containsExactly("1000 false", "0 true", "1 false");
     }
 
     @Test
     void findsExpiringCertificates() throws IOException {
-        var haproxy =
-                new RecordingRuntimeApi()
-                        .reply("show ssl cert", "# filename\n/a.pem\n/b.pem\n")
-                        .reply(
-                                "show ssl cert /a.pem",
-                                "Status: Used\nnotAfter: Dec  4 04:59:22 2026 GMT")
-                        .reply("show ssl cert /b.pem", "notAfter: Dec 24 04:59:22 2026 GMT");
+        var haproxy = new RecordingRuntimeApi()
+                .reply("show ssl cert", "# filename\n/a.pem\n/b.pem\n")
+                .reply("show ssl cert /a.pem", "Status: Used\nnotAfter: Dec  4 04:59:22 2026 GMT")
+                .reply("show ssl cert /b.pem", "notAfter: Dec 24 04:59:22 2026 GMT");
         Instant end = Instant.parse("2026-12-04T04:59:22Z");
         assertThat(Certificates.expiringBefore(end.plusSeconds(1), haproxy.connect()))
                 .isEqualTo(Map.of("/a.pem", end));
@@ -446,9 +376,7 @@ class StatusBoardTest {
         private final AtomicInteger sessions = new AtomicInteger();
 
         FakeRegistry() throws IOException {
-            server =
-                    HttpServer.create(
-                            new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+            server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
             server.createContext("/v1/", this::handle);
             server.start();
         }
@@ -495,13 +423,12 @@ class StatusBoardTest {
                 var down = client(1);
                 var up = client(local.server.getAddress().getPort());
                 var second = client(fallback.server.getAddress().getPort());
-                var publisher =
-                        new ReportPublisher(
-                                config.dataDir(),
-                                // The first agent responds only in the second round.
-                                () -> List.of(rounds.incrementAndGet() == 2 ? up : down, second),
-                                () -> fullReport(config, rounds.get(), List.of()),
-                                Clock.SYSTEM)) {
+                var publisher = new ReportPublisher(
+                        config.dataDir(),
+                        // The first agent responds only in the second round.
+                        () -> List.of(rounds.incrementAndGet() == 2 ? up : down, second),
+                        () -> fullReport(config, rounds.get(), List.of()),
+                        Clock.SYSTEM)) {
             publisher.start();
 
             await().until(() -> rounds.get() > 2 && fallback.values.containsKey(key));
@@ -519,12 +446,11 @@ class StatusBoardTest {
         try (var store = new FakeRegistry()) {
             ControllerConfig config = config(store.server.getAddress().getPort());
             String key = "/v1/kv/registry-haproxy/lb1" + config.dataDir();
-            var publisher =
-                    new ReportPublisher(
-                            config.dataDir(),
-                            () -> CatalogWatches.clients(config),
-                            () -> fullReport(config, 1, List.of()),
-                            Clock.SYSTEM);
+            var publisher = new ReportPublisher(
+                    config.dataDir(),
+                    () -> CatalogWatches.clients(config),
+                    () -> fullReport(config, 1, List.of()),
+                    Clock.SYSTEM);
             publisher.start();
             await().until(() -> store.values.containsKey(key));
             assertThat(store.values.get(key)).contains("\"node\":\"lb1\"", "\"state\":\"missing\"");

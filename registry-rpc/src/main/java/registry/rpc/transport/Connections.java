@@ -27,9 +27,9 @@ import registry.common.limit.LogRateLimiter;
 import registry.common.util.LruMap;
 
 /**
- * The set of incoming and outgoing connections of a transport, including sockets whose handshake is
- * in progress. A single timer thread enforces the timeouts of handshakes, calls and unresponsive
- * connections. This class is thread-safe.
+ * The set of incoming and outgoing connections of a transport, including sockets whose handshake is in progress. A
+ * single timer thread enforces the timeouts of handshakes, calls and unresponsive connections. This class is
+ * thread-safe.
  */
 final class Connections implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Connections.class);
@@ -39,8 +39,8 @@ final class Connections implements AutoCloseable {
     private static final long OUTGOING_PING_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(2_500);
 
     /**
-     * The ping interval on the accepting side. It is longer than on the dialing side, so that the
-     * two sides do not always ping at the same time.
+     * The ping interval on the accepting side. It is longer than on the dialing side, so that the two sides do not
+     * always ping at the same time.
      */
     private static final long INCOMING_PING_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(3);
 
@@ -53,20 +53,15 @@ final class Connections implements AutoCloseable {
     private final Set<PeerConnection> open = ConcurrentHashMap.newKeySet();
 
     /**
-     * The incoming connections of server-only protocols, keyed by peer ID. Each peer may have only
-     * one such connection.
+     * The incoming connections of server-only protocols, keyed by peer ID. Each peer may have only one such connection.
      */
     private final ConcurrentMap<String, PeerConnection> onePerPeer = new ConcurrentHashMap<>();
 
     /** The sockets whose handshake is in progress, with their {@link System#nanoTime} deadlines. */
     private final ConcurrentMap<Socket, Long> handshakes = new ConcurrentHashMap<>();
 
-    /**
-     * The reason for the last rejected handshake with each address. A successful handshake removes
-     * the entry.
-     */
-    private final Map<InetAddress, String> rejectionReasons =
-            Collections.synchronizedMap(new LruMap<>(256));
+    /** The reason for the last rejected handshake with each address. A successful handshake removes the entry. */
+    private final Map<InetAddress, String> rejectionReasons = Collections.synchronizedMap(new LruMap<>(256));
 
     private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofSeconds(30));
 
@@ -104,13 +99,12 @@ final class Connections implements AutoCloseable {
     }
 
     PeerHandshake handshake(Protocol protocol, String to) {
-        return new PeerHandshake(
-                protocol.id(), cluster.get(), protocol.self(), to, protocol.featureLevel());
+        return new PeerHandshake(protocol.id(), cluster.get(), protocol.self(), to, protocol.featureLevel());
     }
 
     /**
-     * Returns whether a peer's handshake is addressed to this node. A handshake without a receiver
-     * ID matches every node. For a cluster-scoped protocol, the cluster ID must match as well.
+     * Returns whether a peer's handshake is addressed to this node. A handshake without a receiver ID matches every
+     * node. For a cluster-scoped protocol, the cluster ID must match as well.
      */
     boolean isForLocalNode(PeerHandshake handshake, Protocol protocol) {
         return matchesLocalCluster(handshake.cluster(), protocol)
@@ -122,26 +116,23 @@ final class Connections implements AutoCloseable {
     }
 
     /**
-     * Returns whether a connection must be closed because this node's cluster ID no longer matches
-     * the peer's. Always returns false for protocols that work across clusters.
+     * Returns whether a connection must be closed because this node's cluster ID no longer matches the peer's. Always
+     * returns false for protocols that work across clusters.
      */
     boolean isObsolete(PeerConnection connection) {
         return !matchesLocalCluster(connection.cluster(), connection.protocol());
     }
 
     /**
-     * Rejects a connection if the same peer ID is already active on another host, which indicates a
-     * cloned data directory.
+     * Rejects a connection if the same peer ID is already active on another host, which indicates a cloned data
+     * directory.
      */
     void rejectClonedPeer(String peer, Socket socket) throws HandshakeRejectedException {
         PeerConnection known = onePerPeer.get(peer);
-        if (known != null
-                && known.isActiveOnOtherHost(
-                        socket, System.nanoTime() - RECENT_ACTIVITY_WINDOW_NANOS)) {
-            throw new HandshakeRejectedException(
-                    "two servers have the same ID, probably because a data directory was "
-                            + "copied: the peer's ID is already in use at "
-                            + known.host());
+        if (known != null && known.isActiveOnOtherHost(socket, System.nanoTime() - RECENT_ACTIVITY_WINDOW_NANOS)) {
+            throw new HandshakeRejectedException("two servers have the same ID, probably because a data directory was "
+                    + "copied: the peer's ID is already in use at "
+                    + known.host());
         }
     }
 
@@ -153,8 +144,7 @@ final class Connections implements AutoCloseable {
      * Starts a connection whose handshake is complete.
      *
      * @param role the role of an incoming peer, or null for an outgoing connection
-     * @param onClose called once when the connection closes, before the protocol's handler is
-     *     notified
+     * @param onClose called once when the connection closes, before the protocol's handler is notified
      * @param onResize receives each change in the connection's memory, in bytes
      * @throws SocketTimeoutException if the handshake has timed out
      */
@@ -171,19 +161,18 @@ final class Connections implements AutoCloseable {
         }
         String peer = peerHandshake.from();
         var self = new PeerConnection[1];
-        var connection =
-                new PeerConnection(
-                        peerHandshake,
-                        protocol,
-                        stream,
-                        role == Role.SERVER,
-                        () -> {
-                            open.remove(self[0]);
-                            onePerPeer.remove(peer, self[0]);
-                            onClose.run();
-                        },
-                        onResize,
-                        role == null ? OUTGOING_PING_INTERVAL_NANOS : INCOMING_PING_INTERVAL_NANOS);
+        var connection = new PeerConnection(
+                peerHandshake,
+                protocol,
+                stream,
+                role == Role.SERVER,
+                () -> {
+                    open.remove(self[0]);
+                    onePerPeer.remove(peer, self[0]);
+                    onClose.run();
+                },
+                onResize,
+                role == null ? OUTGOING_PING_INTERVAL_NANOS : INCOMING_PING_INTERVAL_NANOS);
         self[0] = connection;
         rejectionReasons.remove(stream.socket().getInetAddress());
         if (role != null && protocol.isServerOnly()) {
@@ -216,8 +205,7 @@ final class Connections implements AutoCloseable {
 
     private void closeIfRevoked(PeerConnection connection) {
         if (isRevoked(connection)) {
-            connection.close(
-                    new IOException("the connection's gossip key was removed from the keyring"));
+            connection.close(new IOException("the connection's gossip key was removed from the keyring"));
         }
     }
 
@@ -227,8 +215,8 @@ final class Connections implements AutoCloseable {
     }
 
     /**
-     * Records and logs a rejected handshake. The dialing side retries indefinitely, so each
-     * combination of address and reason is logged at most once every 30 seconds.
+     * Records and logs a rejected handshake. The dialing side retries indefinitely, so each combination of address and
+     * reason is logged at most once every 30 seconds.
      */
     void reportRejection(String event, Exception error, Socket socket) {
         rejectionReasons.put(socket.getInetAddress(), String.valueOf(error.getMessage()));
@@ -236,11 +224,7 @@ final class Connections implements AutoCloseable {
         // key.
         String reason = String.valueOf(error.getMessage()).split(":", 2)[0];
         if (warnings.allows(socket.getInetAddress() + " " + reason)) {
-            log.warn(
-                    "{}: address={} error=\"{}\"",
-                    event,
-                    socket.getRemoteSocketAddress(),
-                    error.getMessage());
+            log.warn("{}: address={} error=\"{}\"", event, socket.getRemoteSocketAddress(), error.getMessage());
         }
     }
 
@@ -261,9 +245,8 @@ final class Connections implements AutoCloseable {
     /**
      * Sends pings and enforces timeouts.
      *
-     * @param scheduledNanos the time for which this call was scheduled. If the call is more than a
-     *     second late, this process is assumed to have been paused, and the read timeouts are
-     *     restarted.
+     * @param scheduledNanos the time for which this call was scheduled. If the call is more than a second late, this
+     *     process is assumed to have been paused, and the read timeouts are restarted.
      */
     void tick(long scheduledNanos, long now) {
         for (PeerConnection connection : open) {

@@ -6,8 +6,8 @@ import java.util.function.LongConsumer;
 import registry.common.limit.MemoryBudget;
 
 /**
- * The input of an incoming TLS connection, which charges the memory of a large handshake. The JDK
- * keeps objects for each entry of the lists in a ClientHello. This class is not thread-safe.
+ * The input of an incoming TLS connection, which charges the memory of a large handshake. The JDK keeps objects for
+ * each entry of the lists in a ClientHello. This class is not thread-safe.
  */
 final class HandshakeInput extends InputStream {
     /** The size of an ordinary handshake with a client certificate, which needs no extra charge. */

@@ -27,25 +27,25 @@ import registry.common.encryption.GossipKey;
 import registry.common.util.ByteArrays;
 
 /**
- * A TCP connection that multiplexes requests and replies in both directions. {@link #call} and
- * {@link Request#reply} append to a bounded send queue and never perform network I/O. One thread
- * writes the queue to the socket, and another reads incoming frames. This class is thread-safe.
+ * A TCP connection that multiplexes requests and replies in both directions. {@link #call} and {@link Request#reply}
+ * append to a bounded send queue and never perform network I/O. One thread writes the queue to the socket, and another
+ * reads incoming frames. This class is thread-safe.
  *
- * <p>A frame consists of the length of the remainder (4 bytes), the frame kind (1), the call ID
- * (8), the message type (1) and the body. All numbers are big-endian.
+ * <p>A frame consists of the length of the remainder (4 bytes), the frame kind (1), the call ID (8), the message type
+ * (1) and the body. All numbers are big-endian.
  */
 public final class PeerConnection {
     /** The receiver of a connection's incoming requests and lifecycle events. */
     public interface Handler {
         /**
-         * Receives a request from the peer. The implementation may reply to the request or reject
-         * it later, from any thread. This method is called on the reader thread and must not block.
+         * Receives a request from the peer. The implementation may reply to the request or reject it later, from any
+         * thread. This method is called on the reader thread and must not block.
          */
         void request(Request request);
 
         /**
-         * Returns the maximum size of a request body, in bytes. A larger body is skipped, and
-         * {@link Request#body} then throws.
+         * Returns the maximum size of a request body, in bytes. A larger body is skipped, and {@link Request#body} then
+         * throws.
          */
         default int maxRequestBytes() {
             return Integer.MAX_VALUE;
@@ -59,8 +59,8 @@ public final class PeerConnection {
     }
 
     /**
-     * An exception indicating that the peer rejected a request, or that a message could not be sent
-     * because it is too large or the local send queue is full.
+     * An exception indicating that the peer rejected a request, or that a message could not be sent because it is too
+     * large or the local send queue is full.
      */
     public static final class RequestRejectedException extends IOException {
         private final boolean overloaded;
@@ -76,10 +76,7 @@ public final class PeerConnection {
         }
     }
 
-    /**
-     * An incoming request. Any thread may reply to it or reject it, and only the first response
-     * counts.
-     */
+    /** An incoming request. Any thread may reply to it or reject it, and only the first response counts. */
     public final class Request {
         private final long id;
         private final byte type;
@@ -108,8 +105,7 @@ public final class PeerConnection {
         private void resize(long bytes) {
             long deltaBytes = bytes - size.getAndSet(bytes);
             long after = activeBytes.addAndGet(deltaBytes);
-            long charge =
-                    Math.max(after, PREPAID_BYTES) - Math.max(after - deltaBytes, PREPAID_BYTES);
+            long charge = Math.max(after, PREPAID_BYTES) - Math.max(after - deltaBytes, PREPAID_BYTES);
             if (charge != 0) {
                 onResize.accept(charge);
             }
@@ -118,8 +114,8 @@ public final class PeerConnection {
         /**
          * Discards the body, which the handler has decoded. Must be called before the response.
          *
-         * @param retainedBytes the memory to charge to the connection until the response, or 0 if
-         *     the handler accounts for the request itself
+         * @param retainedBytes the memory to charge to the connection until the response, or 0 if the handler accounts
+         *     for the request itself
          */
         public void release(long retainedBytes) {
             body = ByteArrays.NONE;
@@ -147,9 +143,8 @@ public final class PeerConnection {
         }
 
         /**
-         * Sends the reply without blocking. If the send queue is full, the connection is closed, so
-         * that the peer does not wait for a dropped reply. A reply that exceeds the frame size
-         * limit is replaced by a rejection.
+         * Sends the reply without blocking. If the send queue is full, the connection is closed, so that the peer does
+         * not wait for a dropped reply. A reply that exceeds the frame size limit is replaced by a rejection.
          */
         public void reply(byte[] response) {
             if (response.length > protocol.maxFrameBytes() - HEADER_BYTES) {
@@ -168,21 +163,17 @@ public final class PeerConnection {
                 return;
             }
             if (!send(kind, id, type, bytes, 0) && isOpen()) {
-                close(
-                        new RequestRejectedException(
-                                "failed to send a response: "
-                                        + peer
-                                        + " is not reading from the connection",
-                                false));
+                close(new RequestRejectedException(
+                        "failed to send a response: " + peer + " is not reading from the connection", false));
             }
             release(0);
         }
     }
 
     /**
-     * The input of a WAN connection, on which any bytes restart the read timeout while a call is
-     * pending. They need not belong to that call, whose reply may be queued behind them. The
-     * accepting side makes no calls, so a slow sender of requests gains no time.
+     * The input of a WAN connection, on which any bytes restart the read timeout while a call is pending. They need not
+     * belong to that call, whose reply may be queued behind them. The accepting side makes no calls, so a slow sender
+     * of requests gains no time.
      */
     private final class WanInput extends InputStream {
         private final InputStream source;
@@ -246,10 +237,7 @@ public final class PeerConnection {
     private final boolean fromServer;
     private final Protocol protocol;
 
-    /**
-     * The underlying TCP socket, even if TLS is used. Unlike a TLS socket, it can be closed without
-     * blocking.
-     */
+    /** The underlying TCP socket, even if TLS is used. Unlike a TLS socket, it can be closed without blocking. */
     private final Socket socket;
 
     private final DataInputStream in;
@@ -266,8 +254,8 @@ public final class PeerConnection {
     private final AtomicReference<@Nullable Exception> closed = new AtomicReference<>();
 
     /**
-     * The {@link System#nanoTime} at which the last complete frame arrived or the read timeout was
-     * restarted. A partial frame counts as activity only in {@link WanInput}.
+     * The {@link System#nanoTime} at which the last complete frame arrived or the read timeout was restarted. A partial
+     * frame counts as activity only in {@link WanInput}.
      */
     private volatile long lastRead = System.nanoTime();
 
@@ -279,12 +267,11 @@ public final class PeerConnection {
     /**
      * Creates a connection whose threads are not yet running.
      *
-     * @param fromServer whether this is an incoming connection from a peer that was admitted as a
-     *     server
+     * @param fromServer whether this is an incoming connection from a peer that was admitted as a server
      * @param onClose called when the connection closes, before the handler is notified
      * @param onResize receives each change in the memory that the peer makes this connection hold
-     * @param pingIntervalNanos the time without an incoming frame after which a ping is sent. It is
-     *     multiplied by {@code IDLE_PING_FACTOR} while the connection is idle.
+     * @param pingIntervalNanos the time without an incoming frame after which a ping is sent. It is multiplied by
+     *     {@code IDLE_PING_FACTOR} while the connection is idle.
      */
     PeerConnection(
             PeerHandshake handshake,
@@ -320,7 +307,8 @@ public final class PeerConnection {
     }
 
     /** Returns the gossip key that authenticated this connection, or null if none was used. */
-    @Nullable GossipKey key() {
+    @Nullable
+    GossipKey key() {
         return key;
     }
 
@@ -343,10 +331,7 @@ public final class PeerConnection {
         return peer;
     }
 
-    /**
-     * Returns whether this is an incoming connection from a peer that was admitted with the server
-     * role.
-     */
+    /** Returns whether this is an incoming connection from a peer that was admitted with the server role. */
     public boolean isFromServer() {
         return fromServer;
     }
@@ -370,17 +355,16 @@ public final class PeerConnection {
      *
      * <ul>
      *   <li>{@link TimeoutException}, up to 100 ms after {@code timeoutMillis} has elapsed
-     *   <li>{@link RequestRejectedException}, if the send queue is full, the request exceeds the
-     *       frame size limit, or the peer rejects the request
+     *   <li>{@link RequestRejectedException}, if the send queue is full, the request exceeds the frame size limit, or
+     *       the peer rejects the request
      *   <li>the exception that closed the connection
      * </ul>
      *
      * @param body must not be modified afterward
-     * @param waitMillis how long to wait for room in the send queue. Callers that must not block,
-     *     such as Raft, timers and reader threads, pass 0.
+     * @param waitMillis how long to wait for room in the send queue. Callers that must not block, such as Raft, timers
+     *     and reader threads, pass 0.
      */
-    public CompletableFuture<byte[]> call(
-            byte type, byte[] body, long timeoutMillis, long waitMillis) {
+    public CompletableFuture<byte[]> call(byte type, byte[] body, long timeoutMillis, long waitMillis) {
         long id = ids.incrementAndGet();
         long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
         Pending call = new Pending(deadline, new CompletableFuture<>());
@@ -392,17 +376,15 @@ public final class PeerConnection {
             call.reply.completeExceptionally(
                     cause == null
                             ? new RequestRejectedException(
-                                    "the send queue is full or the request is too large: peer="
-                                            + peer,
-                                    true)
+                                    "the send queue is full or the request is too large: peer=" + peer, true)
                             : cause);
         }
         return call.reply;
     }
 
     /**
-     * Records that a response is expected. On an idle connection this also restarts the read
-     * timeout, because the peer had no reason to send anything.
+     * Records that a response is expected. On an idle connection this also restarts the read timeout, because the peer
+     * had no reason to send anything.
      */
     private void expectResponse(long now) {
         if (isIdle()) {
@@ -431,9 +413,8 @@ public final class PeerConnection {
     }
 
     /**
-     * Blocks while the peer is behind in reading its replies. The read timeout closes the
-     * connection if the peer makes no progress. Raft connections are exempt, because a pause would
-     * delay heartbeats.
+     * Blocks while the peer is behind in reading its replies. The read timeout closes the connection if the peer makes
+     * no progress. Raft connections are exempt, because a pause would delay heartbeats.
      */
     private void awaitRepliesSent() throws InterruptedException {
         while (!protocol.isServerOnly() && queue.replyBytes() > MAX_REPLY_BACKLOG_BYTES) {
@@ -460,8 +441,7 @@ public final class PeerConnection {
     private void readFrame() throws IOException {
         int length = in.readInt() - HEADER_BYTES;
         if (length < 0 || length > protocol.maxFrameBytes() - HEADER_BYTES) {
-            throw new ProtocolException(
-                    "invalid frame length: " + (length + HEADER_BYTES) + " bytes");
+            throw new ProtocolException("invalid frame length: " + (length + HEADER_BYTES) + " bytes");
         }
         byte kind = in.readByte();
         long id = in.readLong();
@@ -525,18 +505,16 @@ public final class PeerConnection {
     }
 
     /**
-     * Fails calls that have timed out, and sends a ping if one is due. Called by the timer thread
-     * of {@link Connections}.
+     * Fails calls that have timed out, and sends a ping if one is due. Called by the timer thread of
+     * {@link Connections}.
      *
-     * <p>Also closes the connection if {@link #lastRead} is older than {@code readTimeoutNanos}.
-     * For a server-only protocol, this timeout always applies. For other protocols, it applies only
-     * while a response is expected.
+     * <p>Also closes the connection if {@link #lastRead} is older than {@code readTimeoutNanos}. For a server-only
+     * protocol, this timeout always applies. For other protocols, it applies only while a response is expected.
      */
     void tick(long now, long readTimeoutNanos) {
         pending.forEach((id, call) -> {
             if (now - call.deadline >= 0 && pending.remove(id) != null) {
-                call.reply.completeExceptionally(
-                        new TimeoutException("timed out waiting for a reply from " + peer));
+                call.reply.completeExceptionally(new TimeoutException("timed out waiting for a reply from " + peer));
             }
         });
         boolean idle = isIdle();
@@ -556,11 +534,11 @@ public final class PeerConnection {
     }
 
     /**
-     * Returns whether this connection is open, has been active recently, and leads to a different
-     * host than {@code other}.
+     * Returns whether this connection is open, has been active recently, and leads to a different host than
+     * {@code other}.
      *
-     * @param since the {@code System.nanoTime} value after which a frame must have arrived for the
-     *     connection to count as active
+     * @param since the {@code System.nanoTime} value after which a frame must have arrived for the connection to count
+     *     as active
      */
     boolean isActiveOnOtherHost(Socket other, long since) {
         return isOpen() && lastRead - since > 0 && !host().equals(host(other));
@@ -576,17 +554,14 @@ public final class PeerConnection {
         return address == null ? "" : address.getHostAddress();
     }
 
-    /**
-     * Restarts the read timeout after a pause of this process, during which no frames could be
-     * read.
-     */
+    /** Restarts the read timeout after a pause of this process, during which no frames could be read. */
     void resetReadTimeout(long now) {
         lastRead = now;
     }
 
     /**
-     * Closes the connection and fails all pending calls with {@code cause}. May be called on any
-     * thread and does not block.
+     * Closes the connection and fails all pending calls with {@code cause}. May be called on any thread and does not
+     * block.
      */
     public void close(Exception cause) {
         if (!closed.compareAndSet(null, cause)) {

@@ -21,8 +21,8 @@ import registry.common.encryption.Keyring;
 import registry.common.harness.DropList;
 
 /**
- * A dialer that maintains one connection to a peer. Whenever the connection is lost, the dialer
- * reconnects with exponential backoff and jitter. It stops when {@code close} is called.
+ * A dialer that maintains one connection to a peer. Whenever the connection is lost, the dialer reconnects with
+ * exponential backoff and jitter. It stops when {@code close} is called.
  */
 public final class PeerDialer implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(PeerDialer.class);
@@ -31,9 +31,9 @@ public final class PeerDialer implements AutoCloseable {
     private static final long MIN_RECONNECT_DELAY_MILLIS = 20;
 
     /**
-     * The handshake timeout of the first connection attempt on a LAN. The timeout doubles after
-     * each failed attempt, up to {@code MAX_HANDSHAKE_TIMEOUT_NANOS}. With a short fixed timeout,
-     * an overloaded peer would keep starting handshakes and never complete one.
+     * The handshake timeout of the first connection attempt on a LAN. The timeout doubles after each failed attempt, up
+     * to {@code MAX_HANDSHAKE_TIMEOUT_NANOS}. With a short fixed timeout, an overloaded peer would keep starting
+     * handshakes and never complete one.
      */
     private static final long INITIAL_HANDSHAKE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
@@ -69,14 +69,12 @@ public final class PeerDialer implements AutoCloseable {
     }
 
     /**
-     * Returns the open connection, or null if there is none. Also returns null if the connection is
-     * about to be closed because this node's cluster ID has changed.
+     * Returns the open connection, or null if there is none. Also returns null if the connection is about to be closed
+     * because this node's cluster ID has changed.
      */
     public @Nullable PeerConnection connection() {
         PeerConnection connection = current;
-        return connection != null && connection.isOpen() && !connections.isObsolete(connection)
-                ? connection
-                : null;
+        return connection != null && connection.isOpen() && !connections.isObsolete(connection) ? connection : null;
     }
 
     /** Returns whether the peer is a server of another datacenter. */
@@ -84,10 +82,7 @@ public final class PeerDialer implements AutoCloseable {
         return protocol.isWan();
     }
 
-    /**
-     * Skips the current backoff delay, for example because the peer is known to be available again.
-     * Does not block.
-     */
+    /** Skips the current backoff delay, for example because the peer is known to be available again. Does not block. */
     public void wake() {
         wake.release();
     }
@@ -108,8 +103,7 @@ public final class PeerDialer implements AutoCloseable {
 
     private void loop() {
         long delayMillis = MIN_RECONNECT_DELAY_MILLIS;
-        long initialTimeoutNanos =
-                isWan() ? MAX_HANDSHAKE_TIMEOUT_NANOS : INITIAL_HANDSHAKE_TIMEOUT_NANOS;
+        long initialTimeoutNanos = isWan() ? MAX_HANDSHAKE_TIMEOUT_NANOS : INITIAL_HANDSHAKE_TIMEOUT_NANOS;
         long timeoutNanos = initialTimeoutNanos;
         try {
             while (!connections.isClosed() && !closed) {
@@ -122,16 +116,12 @@ public final class PeerDialer implements AutoCloseable {
                         wake.acquire();
                     }
                 } catch (IOException | RuntimeException e) {
-                    log.debug(
-                            "failed to connect to peer: peer={} error=\"{}\"",
-                            peerId,
-                            e.toString());
+                    log.debug("failed to connect to peer: peer={} error=\"{}\"", peerId, e.toString());
                     timeoutNanos = Math.min(2 * timeoutNanos, MAX_HANDSHAKE_TIMEOUT_NANOS);
                 }
                 // Add jitter of 50% in either direction, so that peers do not retry in lockstep.
                 wake.tryAcquire(
-                        delayMillis / 2 + ThreadLocalRandom.current().nextLong(delayMillis),
-                        TimeUnit.MILLISECONDS);
+                        delayMillis / 2 + ThreadLocalRandom.current().nextLong(delayMillis), TimeUnit.MILLISECONDS);
                 wake.drainPermits();
                 delayMillis = Math.min(maxReconnectDelayMillis, delayMillis * 2);
             }
@@ -142,8 +132,8 @@ public final class PeerDialer implements AutoCloseable {
     }
 
     /**
-     * Reads the peer's handshake. The peer closes the connection without a response if it rejects
-     * this agent or is not the intended receiver.
+     * Reads the peer's handshake. The peer closes the connection without a response if it rejects this agent or is not
+     * the intended receiver.
      */
     private PeerHandshake readPeerHandshake(PeerStream stream, Socket socket) throws IOException {
         try {
@@ -181,23 +171,20 @@ public final class PeerDialer implements AutoCloseable {
         boolean started = false;
         try {
             socket.setTcpNoDelay(true);
-            socket.connect(
-                    remoteAddress, isWan() ? WAN_CONNECT_TIMEOUT_MILLIS : CONNECT_TIMEOUT_MILLIS);
+            socket.connect(remoteAddress, isWan() ? WAN_CONNECT_TIMEOUT_MILLIS : CONNECT_TIMEOUT_MILLIS);
             PeerStream stream = PeerStream.dial(socket, tls, keys);
             stream.write(connections.handshake(protocol, peerId));
             PeerHandshake peerHandshake = readPeerHandshake(stream, socket);
             if (!connections.isForLocalNode(peerHandshake, protocol)
                     || (!peerId.isEmpty() && !peerHandshake.from().equals(peerId))) {
-                throw new ProtocolException(
-                        "the peer is not the expected node, or it belongs to another cluster: "
-                                + "address="
-                                + remoteAddress);
+                throw new ProtocolException("the peer is not the expected node, or it belongs to another cluster: "
+                        + "address="
+                        + remoteAddress);
             }
             if (tls != null && stream.tls() != null) {
                 tls.verifyAnnouncedDatacenter(stream.tls(), peerHandshake);
             }
-            PeerConnection connection =
-                    connections.start(peerHandshake, protocol, stream, null, this::wake, _ -> {});
+            PeerConnection connection = connections.start(peerHandshake, protocol, stream, null, this::wake, _ -> {});
             started = true;
             return connection;
         } catch (SSLException e) {

@@ -7,9 +7,9 @@ import java.nio.charset.StandardCharsets;
 import registry.common.util.ByteArrays;
 
 /**
- * The first message in each direction. It consists of a magic number (4 bytes), the version (1
- * byte), the protocol ID (1 byte), three IDs, and the feature level (1 byte). The IDs are those of
- * the cluster, the sender and the receiver, each encoded as a length byte followed by UTF-8.
+ * The first message in each direction. It consists of a magic number (4 bytes), the version (1 byte), the protocol ID
+ * (1 byte), three IDs, and the feature level (1 byte). The IDs are those of the cluster, the sender and the receiver,
+ * each encoded as a length byte followed by UTF-8.
  *
  * @param protocol the {@link Protocol#id} of the messages that follow
  * @param cluster the sender's cluster ID, or an empty string if it has none yet
@@ -36,15 +36,9 @@ record PeerHandshake(byte protocol, String cluster, String from, String to, int 
         }
         int version = in.readUnsignedByte();
         if (version != VERSION) {
-            throw new ProtocolException(
-                    "unsupported handshake version " + version + ", expected " + VERSION);
+            throw new ProtocolException("unsupported handshake version " + version + ", expected " + VERSION);
         }
-        return new PeerHandshake(
-                in.readByte(),
-                readString(in),
-                readString(in),
-                readString(in),
-                in.readUnsignedByte());
+        return new PeerHandshake(in.readByte(), readString(in), readString(in), readString(in), in.readUnsignedByte());
     }
 
     private static String readString(DataInputStream in) throws IOException {

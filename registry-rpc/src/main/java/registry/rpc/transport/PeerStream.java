@@ -22,40 +22,33 @@ import registry.common.encryption.Keyring;
 import registry.common.util.ByteArrays;
 
 /**
- * The input and output streams of an authenticated connection on the RPC port. Closing the socket
- * closes both.
+ * The input and output streams of an authenticated connection on the RPC port. Closing the socket closes both.
  *
  * @param tls the TLS socket, or null if the connection does not use TLS
- * @param key the gossip key that authenticated the connection, or null if no key was used. Without
- *     TLS, this key also encrypts the connection.
+ * @param key the gossip key that authenticated the connection, or null if no key was used. Without TLS, this key also
+ *     encrypts the connection.
  */
 record PeerStream(
-        Socket socket,
-        @Nullable SSLSocket tls,
-        @Nullable GossipKey key,
-        InputStream in,
-        OutputStream out) {
+        Socket socket, @Nullable SSLSocket tls, @Nullable GossipKey key, InputStream in, OutputStream out) {
 
     private static final int CHANNEL_BINDING_BYTES = 32;
 
     /**
-     * A function that runs the client's or the server's side of the gossip key handshake. It
-     * returns the session, or null if the connection does not use that handshake.
+     * A function that runs the client's or the server's side of the gossip key handshake. It returns the session, or
+     * null if the connection does not use that handshake.
      */
     private interface KeyHandshake {
-        @Nullable Session run(Handshake.Context context, InputStream in, OutputStream out)
-                throws IOException;
+        @Nullable
+        Session run(Handshake.Context context, InputStream in, OutputStream out) throws IOException;
     }
 
     /**
-     * Authenticates an incoming connection, blocking until the handshakes complete. The first bytes
-     * show whether the peer uses TLS, a gossip key, both or neither. {@link Admission} decides
-     * afterwards what the peer may do.
+     * Authenticates an incoming connection, blocking until the handshakes complete. The first bytes show whether the
+     * peer uses TLS, a gossip key, both or neither. {@link Admission} decides afterwards what the peer may do.
      *
      * @param charge see {@link HandshakeInput}
      */
-    static PeerStream accept(
-            Socket socket, @Nullable TransportTls tls, Keyring keys, LongConsumer charge)
+    static PeerStream accept(Socket socket, @Nullable TransportTls tls, Keyring keys, LongConsumer charge)
             throws IOException {
         var in = new PushbackInputStream(socket.getInputStream());
         int first = in.read();
@@ -68,15 +61,13 @@ record PeerStream(
             return withoutTls(socket, buffered(in), handshake);
         }
         if (tls == null || !tls.hasCertificate()) {
-            throw new HandshakeRejectedException(
-                    "the peer uses TLS, but this server has no cert_file");
+            throw new HandshakeRejectedException("the peer uses TLS, but this server has no cert_file");
         }
         return overTls(socket, tls.accept(socket, new HandshakeInput(in, charge)), handshake);
     }
 
     private static @Nullable Session acceptKey(
-            Handshake.Context context, Keyring keys, InputStream in, OutputStream out)
-            throws IOException {
+            Handshake.Context context, Keyring keys, InputStream in, OutputStream out) throws IOException {
         in.mark(Handshake.MAGIC.length);
         if (!Arrays.equals(in.readNBytes(Handshake.MAGIC.length), Handshake.MAGIC)) {
             in.reset();
@@ -84,27 +75,22 @@ record PeerStream(
         }
         Session session = Handshake.accept(context, keys, in, out);
         if (session == null) {
-            throw new EOFException(
-                    "the peer only tested whether the port is reachable and did not start a session");
+            throw new EOFException("the peer only tested whether the port is reachable and did not start a session");
         }
         return session;
     }
 
     /** Authenticates an outgoing connection, blocking until the handshakes complete. */
-    static PeerStream dial(Socket socket, @Nullable TransportTls tls, Keyring keys)
-            throws IOException {
+    static PeerStream dial(Socket socket, @Nullable TransportTls tls, Keyring keys) throws IOException {
         boolean usesTls = tls != null && tls.isUsedForOutgoing();
         boolean offersKey = usesTls ? keys.isEnabled() : !keys.sendsPlaintext();
-        KeyHandshake handshake =
-                (context, in, out) ->
-                        offersKey ? Handshake.dial(context, keys.all(), in, out) : null;
+        KeyHandshake handshake = (context, in, out) -> offersKey ? Handshake.dial(context, keys.all(), in, out) : null;
         return tls != null && usesTls
                 ? overTls(socket, tls.dial(socket), handshake)
                 : withoutTls(socket, buffered(socket.getInputStream()), handshake);
     }
 
-    private static PeerStream withoutTls(Socket socket, InputStream in, KeyHandshake handshake)
-            throws IOException {
+    private static PeerStream withoutTls(Socket socket, InputStream in, KeyHandshake handshake) throws IOException {
         OutputStream out = socket.getOutputStream();
         Session session = handshake.run(Handshake.Context.RPC, in, out);
         return session == null
@@ -113,17 +99,14 @@ record PeerStream(
     }
 
     /**
-     * Runs the gossip key handshake inside a TLS session. The key is used only for authentication,
-     * because TLS already encrypts the connection.
+     * Runs the gossip key handshake inside a TLS session. The key is used only for authentication, because TLS already
+     * encrypts the connection.
      */
-    private static PeerStream overTls(Socket socket, SSLSocket tls, KeyHandshake handshake)
-            throws IOException {
+    private static PeerStream overTls(Socket socket, SSLSocket tls, KeyHandshake handshake) throws IOException {
         InputStream in = buffered(tls.getInputStream());
         OutputStream out = tls.getOutputStream();
-        byte[] binding =
-                ((ExtendedSSLSession) tls.getSession())
-                        .exportKeyingMaterialData(
-                                "EXPORTER-Channel-Binding", ByteArrays.NONE, CHANNEL_BINDING_BYTES);
+        byte[] binding = ((ExtendedSSLSession) tls.getSession())
+                .exportKeyingMaterialData("EXPORTER-Channel-Binding", ByteArrays.NONE, CHANNEL_BINDING_BYTES);
         Session session;
         try {
             session = handshake.run(new Handshake.Context(Admission.Port.RPC, binding), in, out);

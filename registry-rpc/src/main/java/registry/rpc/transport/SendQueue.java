@@ -12,8 +12,8 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The unsent frames of one connection. A frame counts until it has been written to the socket. This
- * class is thread-safe.
+ * The unsent frames of one connection. A frame counts until it has been written to the socket. This class is
+ * thread-safe.
  */
 final class SendQueue {
 
@@ -54,8 +54,7 @@ final class SendQueue {
     /**
      * Creates an empty queue.
      *
-     * @param onBacklog receives each change in the size of the queued replies, and may close this
-     *     queue
+     * @param onBacklog receives each change in the size of the queued replies, and may close this queue
      */
     SendQueue(long maxBytes, LongConsumer onBacklog) {
         this.maxBytes = maxBytes;

@@ -8,8 +8,8 @@ import registry.common.encryption.HandshakeRejectedException;
 import registry.common.tls.TlsFiles;
 
 /**
- * Predicts whether peers would accept a node's certificate, by running both sides of the RPC port's
- * TLS handshake with the node's own files. It uses no port.
+ * Predicts whether peers would accept a node's certificate, by running both sides of the RPC port's TLS handshake with
+ * the node's own files. It uses no port.
  */
 public final class TlsSelfTest {
     private TlsSelfTest() {}
@@ -26,25 +26,22 @@ public final class TlsSelfTest {
     }
 
     /**
-     * Connects a client agent to a server that trusts the same CAs and sets {@code
-     * verify_incoming}. Throws like {@link #asServer}.
+     * Connects a client agent to a server that trusts the same CAs and sets {@code verify_incoming}. Throws like
+     * {@link #asServer}.
      */
     public static void asClient(TransportTls.Config config) throws IOException {
-        var mutual =
-                new TransportTls.Config(
-                        config.ca(),
-                        config.certificate(),
-                        config.key(),
-                        /* verifyIncoming= */ true,
-                        /* allowAgents= */ false,
-                        /* verifyOutgoing= */ true,
-                        /* serverName= */ "",
-                        config.onlyTls13(),
-                        config.cipherSuites());
+        var mutual = new TransportTls.Config(
+                config.ca(),
+                config.certificate(),
+                config.key(),
+                /* verifyIncoming= */ true,
+                /* allowAgents= */ false,
+                /* verifyOutgoing= */ true,
+                /* serverName= */ "",
+                config.onlyTls13(),
+                config.cipherSuites());
         // The listener has to borrow the client's certificate, so the dialer does not verify it.
-        handshake(
-                new TransportTls(mutual, TlsFiles.Trust.ANY),
-                new TransportTls(mutual, TlsFiles.Trust.CA));
+        handshake(new TransportTls(mutual, TlsFiles.Trust.ANY), new TransportTls(mutual, TlsFiles.Trust.CA));
     }
 
     private static void handshake(TransportTls dialer, TransportTls listener) throws IOException {
@@ -52,14 +49,13 @@ public final class TlsSelfTest {
         Pipe toDialer = Pipe.open();
         try (var outgoing = new PipeSocket(toDialer, toListener);
                 var incoming = new PipeSocket(toListener, toDialer)) {
-            var accepted =
-                    new FutureTask<>(() -> {
-                        try {
-                            return listener.accept(incoming, incoming.getInputStream());
-                        } finally {
-                            incoming.shutdownOutput();
-                        }
-                    });
+            var accepted = new FutureTask<>(() -> {
+                try {
+                    return listener.accept(incoming, incoming.getInputStream());
+                } finally {
+                    incoming.shutdownOutput();
+                }
+            });
             Thread.startVirtualThread(accepted);
             dialer.dial(outgoing);
             // With TLS 1.3, the dialer finishes before the listener has verified its certificate.

@@ -28,8 +28,8 @@ import registry.common.os.FileDescriptorLimit;
 import registry.common.os.ListenException;
 
 /**
- * The TCP transport of the RPC port, which accepts incoming connections and dials outgoing ones.
- * Each connection starts with a {@link PeerHandshake} that selects the {@link Protocol}.
+ * The TCP transport of the RPC port, which accepts incoming connections and dials outgoing ones. Each connection starts
+ * with a {@link PeerHandshake} that selects the {@link Protocol}.
  *
  * <p>The main reasons for rejecting an incoming connection are:
  *
@@ -69,8 +69,8 @@ public final class Transport implements AutoCloseable {
     private final ConnectionLimiter<Socket> incoming;
 
     /**
-     * The connections of Raft. A full heap does not restrict them, because a follower may need the
-     * next entry to delete data.
+     * The connections of Raft. A full heap does not restrict them, because a follower may need the next entry to delete
+     * data.
      */
     private final ConnectionLimiter<Socket> raft;
 
@@ -87,28 +87,16 @@ public final class Transport implements AutoCloseable {
      *
      * @param cluster supplies this node's cluster ID, or an empty string if it has none yet
      * @param tls the TLS settings, or null to disable TLS
-     * @param keys the gossip keys, which authenticate peers and encrypt connections that do not use
-     *     TLS
+     * @param keys the gossip keys, which authenticate peers and encrypt connections that do not use TLS
      */
     public Transport(Supplier<String> cluster, @Nullable TransportTls tls, Keyring keys) {
         this.connections = new Connections(cluster, keys);
-        this.handshakes =
-                MemoryBudget.AUXILIARY.newLimiter(
-                        FileDescriptorLimit.share(1),
-                        MAX_CONNECTIONS_PER_CLIENT,
-                        connections::discard);
-        this.incoming =
-                MemoryBudget.CONNECTIONS.newLimiter(
-                        FileDescriptorLimit.share(2),
-                        MAX_CONNECTIONS_PER_CLIENT,
-                        connections::discard);
-        this.raft =
-                new ConnectionLimiter<>(
-                        Integer.MAX_VALUE,
-                        Integer.MAX_VALUE,
-                        MAX_RAFT_BYTES,
-                        _ -> true,
-                        connections::discard);
+        this.handshakes = MemoryBudget.AUXILIARY.newLimiter(
+                FileDescriptorLimit.share(1), MAX_CONNECTIONS_PER_CLIENT, connections::discard);
+        this.incoming = MemoryBudget.CONNECTIONS.newLimiter(
+                FileDescriptorLimit.share(2), MAX_CONNECTIONS_PER_CLIENT, connections::discard);
+        this.raft = new ConnectionLimiter<>(
+                Integer.MAX_VALUE, Integer.MAX_VALUE, MAX_RAFT_BYTES, _ -> true, connections::discard);
         this.tls = tls;
         this.keys = keys;
     }
@@ -125,15 +113,10 @@ public final class Transport implements AutoCloseable {
             socket.bind(address, BACKLOG);
         } catch (IOException e) {
             socket.close();
-            throw new ListenException(
-                    "ports.server", "tcp", address.getHostString(), address.getPort(), e);
+            throw new ListenException("ports.server", "tcp", address.getHostString(), address.getPort(), e);
         }
         listener = socket;
-        acceptor =
-                Thread.ofPlatform()
-                        .daemon()
-                        .name("transport-accept")
-                        .start(() -> acceptLoop(socket));
+        acceptor = Thread.ofPlatform().daemon().name("transport-accept").start(() -> acceptLoop(socket));
         return (InetSocketAddress) socket.getLocalSocketAddress();
     }
 
@@ -174,8 +157,7 @@ public final class Transport implements AutoCloseable {
         boolean started = false;
         try {
             socket.setTcpNoDelay(true);
-            PeerStream stream =
-                    PeerStream.accept(socket, tls, keys, bytes -> chargeHandshake(socket, bytes));
+            PeerStream stream = PeerStream.accept(socket, tls, keys, bytes -> chargeHandshake(socket, bytes));
             Role role = admit(stream);
             PeerHandshake peerHandshake = stream.readHandshake();
             Protocol protocol = protocols.get(peerHandshake.protocol());
@@ -238,12 +220,8 @@ public final class Transport implements AutoCloseable {
     private Role admit(PeerStream stream) throws IOException {
         Admission admission = tls == null ? Admission.of(keys) : tls.admission(keys);
         SSLSocket secured = stream.tls();
-        var credentials =
-                new Admission.Credentials(
-                        stream.key() != null,
-                        tls == null || secured == null
-                                ? Admission.Tls.NOT_USED
-                                : tls.classify(secured));
+        var credentials = new Admission.Credentials(
+                stream.key() != null, tls == null || secured == null ? Admission.Tls.NOT_USED : tls.classify(secured));
         Role role = admission.decide(Admission.Port.RPC, credentials);
         if (role == Role.NONE) {
             throw new HandshakeRejectedException(
@@ -256,8 +234,7 @@ public final class Transport implements AutoCloseable {
     }
 
     /**
-     * Returns a dialer that maintains a connection to a peer until the dialer is closed. Does not
-     * block.
+     * Returns a dialer that maintains a connection to a peer until the dialer is closed. Does not block.
      *
      * @param peerId the peer's ID, or an empty string to accept any peer at the address
      * @param address supplies the peer's current address, or null while it is unknown
@@ -268,8 +245,7 @@ public final class Transport implements AutoCloseable {
             Protocol protocol,
             Supplier<@Nullable InetSocketAddress> address,
             long maxReconnectDelayMillis) {
-        return new PeerDialer(
-                connections, tls, keys, peerId, protocol, address, maxReconnectDelayMillis);
+        return new PeerDialer(connections, tls, keys, peerId, protocol, address, maxReconnectDelayMillis);
     }
 
     /** Returns whether a peer has an incoming connection that uses a server-only protocol. */
@@ -278,15 +254,13 @@ public final class Transport implements AutoCloseable {
     }
 
     /**
-     * Returns why the last handshake with one of these addresses was rejected, or empty if no
-     * rejection is recorded. The addresses are checked in order. A successful handshake clears the
-     * rejection for its address.
+     * Returns why the last handshake with one of these addresses was rejected, or empty if no rejection is recorded.
+     * The addresses are checked in order. A successful handshake clears the rejection for its address.
      */
     public Optional<String> rejectionReason(Collection<String> addresses) {
         return addresses.stream()
-                .map(address ->
-                        connections.rejectionReason(
-                                IpAddresses.socketAddress(address).getAddress()))
+                .map(address -> connections.rejectionReason(
+                        IpAddresses.socketAddress(address).getAddress()))
                 .flatMap(Optional::stream)
                 .findFirst();
     }

@@ -29,15 +29,13 @@ import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 
 /**
- * Mutual TLS for the RPC port, using certificates from the cluster's CA. The first byte of an
- * incoming connection shows whether it uses TLS, so the port can accept connections with and
- * without TLS. This allows TLS to be enabled with rolling restarts: first install the certificates,
- * then set {@code verify_outgoing}, and finally set {@code verify_incoming}.
+ * Mutual TLS for the RPC port, using certificates from the cluster's CA. The first byte of an incoming connection shows
+ * whether it uses TLS, so the port can accept connections with and without TLS. This allows TLS to be enabled with
+ * rolling restarts: first install the certificates, then set {@code verify_outgoing}, and finally set
+ * {@code verify_incoming}.
  */
 public final class TransportTls {
-    /**
-     * The content type of a TLS handshake record, which is the first byte that a TLS client sends.
-     */
+    /** The content type of a TLS handshake record, which is the first byte that a TLS client sends. */
     static final int FIRST_BYTE = 0x16;
 
     private static final String[] TLS_13 = {"TLSv1.3"};
@@ -69,13 +67,11 @@ public final class TransportTls {
      * The TLS settings of the RPC port.
      *
      * @param ca the file or directory that contains the trusted CA certificates
-     * @param verifyIncoming whether incoming peers must use TLS and present a trusted certificate.
-     *     If {@code allowAgents} is true, client agents need no certificate.
+     * @param verifyIncoming whether incoming peers must use TLS and present a trusted certificate. If
+     *     {@code allowAgents} is true, client agents need no certificate.
      * @param allowAgents whether client agents may connect over TLS without a certificate
-     * @param verifyOutgoing whether outgoing connections use TLS and verify the server's
-     *     certificate
-     * @param serverName the name that server certificates must cover, or an empty string to skip
-     *     hostname verification
+     * @param verifyOutgoing whether outgoing connections use TLS and verify the server's certificate
+     * @param serverName the name that server certificates must cover, or an empty string to skip hostname verification
      * @param onlyTls13 whether TLS 1.2 is disabled
      * @param cipherSuites the TLS 1.2 cipher suites, or an empty list for the defaults
      */
@@ -96,10 +92,7 @@ public final class TransportTls {
         /** Returns the admission policy of an agent with these TLS settings and this keyring. */
         public Admission admission(Keyring keyring) {
             return new Admission(
-                    Admission.of(keyring).keyRequired(),
-                    verifyIncoming,
-                    allowAgents,
-                    !serverName.isEmpty());
+                    Admission.of(keyring).keyRequired(), verifyIncoming, allowAgents, !serverName.isEmpty());
         }
 
         /** Returns the path of {@code ca}, or null if no CA is configured. */
@@ -108,8 +101,7 @@ public final class TransportTls {
         }
 
         public TlsFiles files() {
-            return new TlsFiles(
-                    ca, TlsFile.of("cert_file", certificate), TlsFile.of("key_file", key));
+            return new TlsFiles(ca, TlsFile.of("cert_file", certificate), TlsFile.of("key_file", key));
         }
     }
 
@@ -133,11 +125,10 @@ public final class TransportTls {
     }
 
     /**
-     * Returns an instance that shares these certificates but expects the server name {@code
-     * server.DATACENTER.DOMAIN}. The name is ignored if hostname verification is disabled.
+     * Returns an instance that shares these certificates but expects the server name {@code server.DATACENTER.DOMAIN}.
+     * The name is ignored if hostname verification is disabled.
      *
-     * @param datacenter the expected datacenter, or an empty string for the one that the peer
-     *     announces
+     * @param datacenter the expected datacenter, or an empty string for the one that the peer announces
      */
     public TransportTls forDatacenter(String datacenter, String domain) {
         return new TransportTls(current, new Remote(datacenter, domain));
@@ -177,10 +168,7 @@ public final class TransportTls {
     private void warnIfCertificateInvalid() {
         inUse().validityError(Instant.now())
                 .ifPresent(problem ->
-                        log.warn(
-                                "other nodes will reject this node's RPC certificate: "
-                                        + "reason=\"{}\"",
-                                problem));
+                        log.warn("other nodes will reject this node's RPC certificate: " + "reason=\"{}\"", problem));
     }
 
     private SSLContext context() {
@@ -201,8 +189,7 @@ public final class TransportTls {
     }
 
     /**
-     * Performs the server side of the TLS handshake. Blocks; closing {@code plain} aborts the
-     * handshake.
+     * Performs the server side of the TLS handshake. Blocks; closing {@code plain} aborts the handshake.
      *
      * @param in the socket's input, starting with its first byte
      */
@@ -225,8 +212,8 @@ public final class TransportTls {
     }
 
     /**
-     * Waits for a rejected peer to close the connection. Closing it here with unread data would
-     * send a TCP reset, and the peer could lose the TLS alert that explains the rejection.
+     * Waits for a rejected peer to close the connection. Closing it here with unread data would send a TCP reset, and
+     * the peer could lose the TLS alert that explains the rejection.
      */
     private static void awaitPeerClose(Socket socket) {
         try {
@@ -237,37 +224,30 @@ public final class TransportTls {
         }
     }
 
-    /**
-     * Converts a TLS failure to an exception whose message refers to the relevant configuration
-     * settings.
-     */
+    /** Converts a TLS failure to an exception whose message refers to the relevant configuration settings. */
     HandshakeRejectedException toRejection(SSLException failure) {
         String reason = String.valueOf(failure.getMessage());
         if (TlsError.ALERT_RECEIVED.matches(failure)) {
             String alert = TlsError.alertName(failure);
-            reason =
-                    config().certificate == null
-                            ? "the peer sent the TLS alert "
-                                    + alert
-                                    + "; if the peer requires a client certificate, set cert_file "
-                                    + "and key_file on this node, or set auto_encrypt.allow_tls on "
-                                    + "the servers"
-                            : inUse().validityError(Instant.now())
-                                    .orElse(
-                                            ("the peer rejected this node's TLS settings or "
-                                                            + "the certificate in %s (TLS alert %s)")
-                                                    .formatted(config().certificate, alert));
+            reason = config().certificate == null
+                    ? "the peer sent the TLS alert "
+                            + alert
+                            + "; if the peer requires a client certificate, set cert_file "
+                            + "and key_file on this node, or set auto_encrypt.allow_tls on "
+                            + "the servers"
+                    : inUse().validityError(Instant.now())
+                            .orElse(("the peer rejected this node's TLS settings or "
+                                            + "the certificate in %s (TLS alert %s)")
+                                    .formatted(config().certificate, alert));
         }
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             String message = String.valueOf(cause.getMessage());
-            String problem =
-                    switch (cause) {
-                        case CertificateExpiredException e -> "has expired: " + message;
-                        case CertificateNotYetValidException e -> "is not valid yet: " + message;
-                        case CertPathBuilderException e ->
-                                "is not signed by a CA in " + config().caPath();
-                        default -> "";
-                    };
+            String problem = switch (cause) {
+                case CertificateExpiredException e -> "has expired: " + message;
+                case CertificateNotYetValidException e -> "is not valid yet: " + message;
+                case CertPathBuilderException e -> "is not signed by a CA in " + config().caPath();
+                default -> "";
+            };
             reason = problem.isEmpty() ? reason : "the peer's certificate " + problem;
         }
         return new HandshakeRejectedException("TLS handshake failed: " + reason);
@@ -277,18 +257,11 @@ public final class TransportTls {
         return config().onlyTls13 ? TLS_13 : TLS_12_AND_13;
     }
 
-    /**
-     * Performs the client side of the TLS handshake. Blocks; closing {@code plain} aborts the
-     * handshake.
-     */
+    /** Performs the client side of the TLS handshake. Blocks; closing {@code plain} aborts the handshake. */
     SSLSocket dial(Socket plain) throws IOException {
         String serverName = serverName();
         String name = serverName.isEmpty() ? plain.getInetAddress().getHostAddress() : serverName;
-        var socket =
-                (SSLSocket)
-                        context()
-                                .getSocketFactory()
-                                .createSocket(plain, name, plain.getPort(), true);
+        var socket = (SSLSocket) context().getSocketFactory().createSocket(plain, name, plain.getPort(), true);
         socket.setEnabledProtocols(protocols());
         socket.setEnabledCipherSuites(suites());
         try {
@@ -306,11 +279,10 @@ public final class TransportTls {
     }
 
     /**
-     * Rejects a dialed peer whose certificate does not cover the datacenter in its handshake. Does
-     * nothing within a datacenter, or if hostname verification is disabled.
+     * Rejects a dialed peer whose certificate does not cover the datacenter in its handshake. Does nothing within a
+     * datacenter, or if hostname verification is disabled.
      */
-    void verifyAnnouncedDatacenter(SSLSocket peer, PeerHandshake handshake)
-            throws HandshakeRejectedException {
+    void verifyAnnouncedDatacenter(SSLSocket peer, PeerHandshake handshake) throws HandshakeRejectedException {
         if (remote == null || config().serverName.isEmpty()) {
             return;
         }
@@ -328,9 +300,7 @@ public final class TransportTls {
         if (certificate(peer) == null) {
             return Admission.Tls.NO_CERTIFICATE;
         }
-        return hasName(peer, config().serverName)
-                ? Admission.Tls.SERVER_CERTIFICATE
-                : Admission.Tls.CLIENT_CERTIFICATE;
+        return hasName(peer, config().serverName) ? Admission.Tls.SERVER_CERTIFICATE : Admission.Tls.CLIENT_CERTIFICATE;
     }
 
     private static boolean hasName(SSLSocket peer, String name) {

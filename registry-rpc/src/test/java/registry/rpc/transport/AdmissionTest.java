@@ -17,28 +17,26 @@ import registry.common.encryption.Keyring;
 import registry.common.tls.TlsFile;
 
 /**
- * Tests the roles that peers obtain on the RPC port and the gossip port, for every combination of
- * encryption and TLS settings.
+ * Tests the roles that peers obtain on the RPC port and the gossip port, for every combination of encryption and TLS
+ * settings.
  */
 class AdmissionTest {
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 
     /**
-     * The expected roles on the RPC port. The first four columns are settings: key required,
-     * verify_incoming, allow_tls and verify_server_hostname ("*" matches both values). The last
-     * four are the roles of a peer with no credentials, only the key, only a client certificate,
-     * and only a server certificate.
+     * The expected roles on the RPC port. The first four columns are settings: key required, verify_incoming, allow_tls
+     * and verify_server_hostname ("*" matches both values). The last four are the roles of a peer with no credentials,
+     * only the key, only a client certificate, and only a server certificate.
      */
-    private static final List<String> RPC_TABLE =
-            List.of(
-                    "no  no  *   *    SERVER SERVER SERVER    SERVER",
-                    "yes no  *   *    NONE   SERVER NONE      NONE",
-                    "*   yes no  no   NONE   NONE   SERVER    SERVER",
-                    "*   yes no  yes  NONE   NONE   FEDERATED SERVER",
-                    "no  yes yes no   CLIENT CLIENT SERVER    SERVER",
-                    "no  yes yes yes  CLIENT CLIENT FEDERATED SERVER",
-                    "yes yes yes no   NONE   CLIENT SERVER    SERVER",
-                    "yes yes yes yes  NONE   CLIENT FEDERATED SERVER");
+    private static final List<String> RPC_TABLE = List.of(
+            "no  no  *   *    SERVER SERVER SERVER    SERVER",
+            "yes no  *   *    NONE   SERVER NONE      NONE",
+            "*   yes no  no   NONE   NONE   SERVER    SERVER",
+            "*   yes no  yes  NONE   NONE   FEDERATED SERVER",
+            "no  yes yes no   CLIENT CLIENT SERVER    SERVER",
+            "no  yes yes yes  CLIENT CLIENT FEDERATED SERVER",
+            "yes yes yes no   NONE   CLIENT SERVER    SERVER",
+            "yes yes yes yes  NONE   CLIENT FEDERATED SERVER");
 
     private record Settings(
             boolean encrypt,
@@ -54,14 +52,8 @@ class AdmissionTest {
         }
 
         Admission admission() throws IOException {
-            var keys =
-                    new Keyring.Config(
-                            encrypt ? KEY : "",
-                            encryptVerifyIncoming,
-                            encryptVerifyOutgoing,
-                            false,
-                            false,
-                            List.of());
+            var keys = new Keyring.Config(
+                    encrypt ? KEY : "", encryptVerifyIncoming, encryptVerifyOutgoing, false, false, List.of());
             Path file = certificate ? Path.of("unused.pem") : null;
             return new TransportTls.Config(
                             TlsFile.of("ca_file", file),
@@ -79,16 +71,15 @@ class AdmissionTest {
 
     private static List<Settings> allSettings() {
         return IntStream.range(0, 1 << 8)
-                .mapToObj(bits ->
-                        new Settings(
-                                bit(bits, 0),
-                                bit(bits, 1),
-                                bit(bits, 2),
-                                bit(bits, 3),
-                                bit(bits, 4),
-                                bit(bits, 5),
-                                bit(bits, 6),
-                                bit(bits, 7)))
+                .mapToObj(bits -> new Settings(
+                        bit(bits, 0),
+                        bit(bits, 1),
+                        bit(bits, 2),
+                        bit(bits, 3),
+                        bit(bits, 4),
+                        bit(bits, 5),
+                        bit(bits, 6),
+                        bit(bits, 7)))
                 .toList();
     }
 
@@ -97,20 +88,12 @@ class AdmissionTest {
     }
 
     private static List<Role> expectedRoles(Settings settings) {
-        List<Boolean> values =
-                List.of(
-                        settings.keyRequired(),
-                        settings.verifyIncoming,
-                        settings.allowTls,
-                        settings.verifyServerHostname);
-        List<String[]> rows =
-                RPC_TABLE.stream()
-                        .map(row -> row.split(" +"))
-                        .filter(row ->
-                                IntStream.range(0, 4)
-                                        .noneMatch(
-                                                i -> row[i].equals(values.get(i) ? "no" : "yes")))
-                        .toList();
+        List<Boolean> values = List.of(
+                settings.keyRequired(), settings.verifyIncoming, settings.allowTls, settings.verifyServerHostname);
+        List<String[]> rows = RPC_TABLE.stream()
+                .map(row -> row.split(" +"))
+                .filter(row -> IntStream.range(0, 4).noneMatch(i -> row[i].equals(values.get(i) ? "no" : "yes")))
+                .toList();
         assertThat(rows).as("rows for %s", settings).hasSize(1);
         return Arrays.stream(rows.getFirst()).skip(4).map(Role::valueOf).toList();
     }
@@ -119,16 +102,11 @@ class AdmissionTest {
     void rpcPortGrantsTheRolesInTheTable() throws IOException {
         for (Settings settings : allSettings()) {
             Admission admission = settings.admission();
-            assertThat(
-                            List.of(
-                                    admission.roleWithoutCertificate(Port.RPC, false),
-                                    admission.roleWithoutCertificate(Port.RPC, true),
-                                    admission.decide(
-                                            Port.RPC,
-                                            new Credentials(false, Tls.CLIENT_CERTIFICATE)),
-                                    admission.decide(
-                                            Port.RPC,
-                                            new Credentials(false, Tls.SERVER_CERTIFICATE))))
+            assertThat(List.of(
+                            admission.roleWithoutCertificate(Port.RPC, false),
+                            admission.roleWithoutCertificate(Port.RPC, true),
+                            admission.decide(Port.RPC, new Credentials(false, Tls.CLIENT_CERTIFICATE)),
+                            admission.decide(Port.RPC, new Credentials(false, Tls.SERVER_CERTIFICATE))))
                     .as("%s", settings)
                     .isEqualTo(expectedRoles(settings));
         }
@@ -138,9 +116,7 @@ class AdmissionTest {
     void verifyIncomingRejectsEveryConnectionWithoutTls() throws IOException {
         for (Settings settings : allSettings()) {
             if (settings.verifyIncoming) {
-                assertThat(
-                                settings.admission()
-                                        .decide(Port.RPC, new Credentials(true, Tls.NOT_USED)))
+                assertThat(settings.admission().decide(Port.RPC, new Credentials(true, Tls.NOT_USED)))
                         .as("%s", settings)
                         .isEqualTo(Role.NONE);
             }

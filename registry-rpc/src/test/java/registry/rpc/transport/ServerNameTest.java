@@ -21,7 +21,8 @@ import registry.testsupport.OpenSsl;
 /** Tests which certificates can act as a server with {@code verify_server_hostname}. */
 @Tag("verify")
 class ServerNameTest {
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     @ParameterizedTest
     @CsvSource({
@@ -42,8 +43,7 @@ class ServerNameTest {
         "email:server.dc1.consul,     dc1,     false",
         "IP:127.0.0.1,                dc1,     false"
     })
-    void appliesOneRuleInBothDirections(String names, String datacenter, boolean isServer)
-            throws Exception {
+    void appliesOneRuleInBothDirections(String names, String datacenter, boolean isServer) throws Exception {
         String serverName = "server.%s.consul".formatted(datacenter);
         var openSsl = new OpenSsl(directory);
         openSsl.issue("ca", "ca", "/CN=Root", OpenSsl.CA);
@@ -64,27 +64,24 @@ class ServerNameTest {
     }
 
     private TransportTls tls(String certificate, String serverName) throws IOException {
-        return new TransportTls(
-                new TransportTls.Config(
-                        TlsFile.of("ca_file", directory.resolve("ca.pem")),
-                        directory.resolve(certificate + ".pem"),
-                        directory.resolve(certificate + ".key"),
-                        true,
-                        false,
-                        true,
-                        serverName,
-                        false,
-                        List.of()));
+        return new TransportTls(new TransportTls.Config(
+                TlsFile.of("ca_file", directory.resolve("ca.pem")),
+                directory.resolve(certificate + ".pem"),
+                directory.resolve(certificate + ".key"),
+                true,
+                false,
+                true,
+                serverName,
+                false,
+                List.of()));
     }
 
     /** Completes a handshake and returns how the listener classifies the dialer's certificate. */
-    private static Admission.Tls connect(TransportTls dialer, TransportTls listener)
-            throws Exception {
+    private static Admission.Tls connect(TransportTls dialer, TransportTls listener) throws Exception {
         try (var port = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
                 var outgoing = new Socket(port.getInetAddress(), port.getLocalPort());
                 Socket incoming = port.accept()) {
-            var accepted =
-                    new FutureTask<>(() -> listener.accept(incoming, incoming.getInputStream()));
+            var accepted = new FutureTask<>(() -> listener.accept(incoming, incoming.getInputStream()));
             Thread.startVirtualThread(accepted);
             dialer.dial(outgoing);
             return listener.classify(accepted.get());

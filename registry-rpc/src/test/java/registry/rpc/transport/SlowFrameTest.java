@@ -40,12 +40,9 @@ class SlowFrameTest {
             socket.connect(listener.getLocalSocketAddress());
             peer = listener.accept();
             peer.setSendBufferSize(SOCKET_BUFFER_BYTES);
-            var stream =
-                    new PeerStream(
-                            socket, null, null, socket.getInputStream(), socket.getOutputStream());
+            var stream = new PeerStream(socket, null, null, socket.getInputStream(), socket.getOutputStream());
             var handshake = new PeerHandshake(protocol.id(), "", "peer", "", 0);
-            connection =
-                    new PeerConnection(handshake, protocol, stream, false, () -> {}, _ -> {}, 0);
+            connection = new PeerConnection(handshake, protocol, stream, false, () -> {}, _ -> {}, 0);
             connection.start();
         }
     }
@@ -61,7 +58,8 @@ class SlowFrameTest {
 
     /** Sends half of a frame with ID 1, and lets a read timeout that started before it expire. */
     private void sendHalfSlowly(byte kind) throws IOException {
-        var header = ByteBuffer.allocate(14).putInt(10 + 2 * HALF.length).put(kind).putLong(1);
+        var header =
+                ByteBuffer.allocate(14).putInt(10 + 2 * HALF.length).put(kind).putLong(1);
         peer.getOutputStream().write(header.array());
         long beforeBody = System.nanoTime();
         peer.getOutputStream().write(HALF);

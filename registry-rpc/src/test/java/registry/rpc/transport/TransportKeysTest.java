@@ -46,12 +46,8 @@ class TransportKeysTest {
         return keyring(true, true, keys);
     }
 
-    private static Keyring keyring(boolean incoming, boolean outgoing, String... keys)
-            throws IOException {
-        Keyring ring =
-                Keyring.of(
-                        new Keyring.Config(keys[0], incoming, outgoing, false, true, List.of()),
-                        null);
+    private static Keyring keyring(boolean incoming, boolean outgoing, String... keys) throws IOException {
+        Keyring ring = Keyring.of(new Keyring.Config(keys[0], incoming, outgoing, false, true, List.of()), null);
         for (String key : keys) {
             ring.install(key);
         }
@@ -97,10 +93,9 @@ class TransportKeysTest {
         InetSocketAddress at = serve(server);
         Transport transport = transport(client);
         PeerDialer peer = transport.dial("", echo(), () -> at, 100);
-        await().untilAsserted(() ->
-                assertThat(transport.connections().rejectionReason(at.getAddress()))
-                        .get(STRING)
-                        .contains(reason));
+        await().untilAsserted(() -> assertThat(transport.connections().rejectionReason(at.getAddress()))
+                .get(STRING)
+                .contains(reason));
         assertThat(peer.connection()).isNull();
     }
 
@@ -119,8 +114,8 @@ class TransportKeysTest {
     }
 
     /**
-     * Gossip encryption is enabled on a running cluster in stages. Nodes at adjacent stages must be
-     * able to connect to each other in both directions.
+     * Gossip encryption is enabled on a running cluster in stages. Nodes at adjacent stages must be able to connect to
+     * each other in both directions.
      */
     @Test
     void connectsAtEachStageOfEnablingEncryption() throws Exception {
@@ -150,13 +145,13 @@ class TransportKeysTest {
     void rejectsHandshakeThatFinishesAfterItsKeyWasRemoved() throws Exception {
         Keyring server = keyring(TWO, ONE);
         InetSocketAddress at = serve(server);
-        assertThat(respondsAfterHandshake(at, Handshake.Context.RPC, () -> null)).isTrue();
+        assertThat(respondsAfterHandshake(at, Handshake.Context.RPC, () -> null))
+                .isTrue();
 
-        Callable<Void> removeKey =
-                () -> {
-                    server.remove(ONE);
-                    return null;
-                };
+        Callable<Void> removeKey = () -> {
+            server.remove(ONE);
+            return null;
+        };
         assertThat(respondsAfterHandshake(at, Handshake.Context.RPC, removeKey)).isFalse();
     }
 
@@ -168,29 +163,25 @@ class TransportKeysTest {
     }
 
     /**
-     * Connects to the server, runs the gossip key handshake, and returns whether the server then
-     * responds to a request.
+     * Connects to the server, runs the gossip key handshake, and returns whether the server then responds to a request.
      *
      * @param beforeProof called just before the client sends the last message of the key handshake
      */
     private static boolean respondsAfterHandshake(
-            InetSocketAddress at, Handshake.Context context, Callable<Void> beforeProof)
-            throws Exception {
+            InetSocketAddress at, Handshake.Context context, Callable<Void> beforeProof) throws Exception {
         try (var socket = new Socket(at.getAddress(), at.getPort())) {
             socket.setSoTimeout((int) SECONDS.toMillis(20));
-            var held =
-                    new BufferedOutputStream(socket.getOutputStream()) {
-                        private int flushes;
+            var held = new BufferedOutputStream(socket.getOutputStream()) {
+                private int flushes;
 
-                        @Override
-                        public synchronized void flush() throws IOException {
-                            if (++flushes != 2) {
-                                super.flush();
-                            }
-                        }
-                    };
-            Handshake.Session session =
-                    Handshake.dial(context, keyring(ONE).all(), socket.getInputStream(), held);
+                @Override
+                public synchronized void flush() throws IOException {
+                    if (++flushes != 2) {
+                        super.flush();
+                    }
+                }
+            };
+            Handshake.Session session = Handshake.dial(context, keyring(ONE).all(), socket.getInputStream(), held);
             beforeProof.call();
             session.out().write(new PeerHandshake((byte) 7, "", "x", "", 0).bytes());
             session.out().flush();
@@ -220,8 +211,8 @@ class TransportKeysTest {
     }
 
     /**
-     * An early disconnect must not be reported as a rejection. It is normal for port scanners and
-     * for agents whose handshake has timed out.
+     * An early disconnect must not be reported as a rejection. It is normal for port scanners and for agents whose
+     * handshake has timed out.
      */
     @Test
     void closeBeforeHandshakeIsNotReportedAsRejection() throws Exception {

@@ -47,8 +47,7 @@ class TransportTest {
     private static final int MAX_FRAME = 1 << 20;
     private static final int MAX_REQUEST = 1_000_000;
 
-    private final ConcurrentLinkedQueue<PeerConnection.Request> held =
-            new ConcurrentLinkedQueue<>();
+    private final ConcurrentLinkedQueue<PeerConnection.Request> held = new ConcurrentLinkedQueue<>();
     private final List<AutoCloseable> opened = new ArrayList<>();
     private Transport server;
     private InetSocketAddress address;
@@ -81,22 +80,17 @@ class TransportTest {
         for (int size : new int[] {0, 1, 200, 70_000, MAX_FRAME - 10}) {
             byte[] body = new byte[size];
             new Random(size).nextBytes(body);
-            assertThat(
-                            peerConnection
-                                    .call((byte) 1, body, WAIT_MILLIS, 0)
-                                    .get(WAIT_SECONDS, SECONDS))
+            assertThat(peerConnection.call((byte) 1, body, WAIT_MILLIS, 0).get(WAIT_SECONDS, SECONDS))
                     .isEqualTo(body);
         }
-        assertThatThrownBy(() ->
-                        peerConnection
-                                .call((byte) 2, new byte[1], WAIT_MILLIS, 0)
-                                .get(WAIT_SECONDS, SECONDS))
+        assertThatThrownBy(() -> peerConnection
+                        .call((byte) 2, new byte[1], WAIT_MILLIS, 0)
+                        .get(WAIT_SECONDS, SECONDS))
                 .hasCauseInstanceOf(PeerConnection.RequestRejectedException.class)
                 .hasMessageContaining("no");
-        assertThatThrownBy(() ->
-                        peerConnection
-                                .call((byte) 1, new byte[MAX_FRAME], WAIT_MILLIS, 0)
-                                .get(WAIT_SECONDS, SECONDS))
+        assertThatThrownBy(() -> peerConnection
+                        .call((byte) 1, new byte[MAX_FRAME], WAIT_MILLIS, 0)
+                        .get(WAIT_SECONDS, SECONDS))
                 .hasCauseInstanceOf(PeerConnection.RequestRejectedException.class);
         assertThat(peerConnection.isOpen()).isTrue();
     }
@@ -115,10 +109,10 @@ class TransportTest {
         assertThat(rejectionOf(connection, 3, 900_000).isOverloaded()).isTrue();
     }
 
-    private static PeerConnection.RequestRejectedException rejectionOf(
-            PeerConnection connection, int type, int bytes) {
+    private static PeerConnection.RequestRejectedException rejectionOf(PeerConnection connection, int type, int bytes) {
         var reply = connection.call((byte) type, new byte[bytes], 20_000, 0);
-        return (PeerConnection.RequestRejectedException) catchThrowable(reply::join).getCause();
+        return (PeerConnection.RequestRejectedException)
+                catchThrowable(reply::join).getCause();
     }
 
     @Test
@@ -128,22 +122,16 @@ class TransportTest {
             List<CompletableFuture<Void>> done = new ArrayList<>();
             for (int i = 0; i < 64; i++) {
                 byte[] body = ("caller " + i).getBytes(UTF_8);
-                done.add(
-                        CompletableFuture.runAsync(
-                                () -> {
-                                    for (int n = 0; n < 100; n++) {
-                                        assertThat(
-                                                        peerConnection
-                                                                .call(
-                                                                        (byte) 1,
-                                                                        body,
-                                                                        WAIT_MILLIS,
-                                                                        WAIT_MILLIS)
-                                                                .join())
-                                                .isEqualTo(body);
-                                    }
-                                },
-                                callers));
+                done.add(CompletableFuture.runAsync(
+                        () -> {
+                            for (int n = 0; n < 100; n++) {
+                                assertThat(peerConnection
+                                                .call((byte) 1, body, WAIT_MILLIS, WAIT_MILLIS)
+                                                .join())
+                                        .isEqualTo(body);
+                            }
+                        },
+                        callers));
             }
             for (CompletableFuture<Void> each : done) {
                 each.get(WAIT_SECONDS, SECONDS);
@@ -154,18 +142,16 @@ class TransportTest {
     @Test
     void callTimesOutWithoutResponse() {
         PeerConnection peerConnection = awaitConnection(dial("server"));
-        assertThatThrownBy(() ->
-                        peerConnection
-                                .call((byte) 3, new byte[1], 100, 0)
-                                .get(WAIT_SECONDS, SECONDS))
+        assertThatThrownBy(
+                        () -> peerConnection.call((byte) 3, new byte[1], 100, 0).get(WAIT_SECONDS, SECONDS))
                 .isInstanceOf(ExecutionException.class)
                 .hasCauseInstanceOf(TimeoutException.class);
     }
 
     /**
-     * Short timeouts must be enforced promptly, because Raft depends on them. Each call starts when
-     * the timer has just expired the previous call, so it waits for a whole timer interval. A long
-     * interval therefore delays every call, whereas a pause of the host delays only some.
+     * Short timeouts must be enforced promptly, because Raft depends on them. Each call starts when the timer has just
+     * expired the previous call, so it waits for a whole timer interval. A long interval therefore delays every call,
+     * whereas a pause of the host delays only some.
      */
     @Test
     void enforcesShortTimeoutPromptly() {
@@ -179,8 +165,7 @@ class TransportTest {
         for (int i = 0; i < 20; i++) {
             long startNanos = System.nanoTime();
             CompletableFuture<byte[]> call = peerConnection.call((byte) 3, new byte[1], 50, 0);
-            assertThatThrownBy(() -> call.get(WAIT_SECONDS, SECONDS))
-                    .hasCauseInstanceOf(TimeoutException.class);
+            assertThatThrownBy(() -> call.get(WAIT_SECONDS, SECONDS)).hasCauseInstanceOf(TimeoutException.class);
             durations.add(Duration.ofNanos(System.nanoTime() - startNanos));
         }
         return durations.stream().sorted().toList().get(durations.size() / 2);
@@ -206,8 +191,8 @@ class TransportTest {
     }
 
     /**
-     * Starts a server on a loopback address that no other test uses. A concurrent test that listens
-     * on 127.0.0.1 then cannot take the port while this server is closed.
+     * Starts a server on a loopback address that no other test uses. A concurrent test that listens on 127.0.0.1 then
+     * cannot take the port while this server is closed.
      */
     private void listenOnDedicatedAddress(String host) throws IOException {
         server = newTransport("c1", protocol("server", this::respond));
@@ -232,13 +217,11 @@ class TransportTest {
     @Test
     void rejectsHandshakeForOtherClusterOrNode() throws Exception {
         Transport stranger = newTransport("c2", protocol("x", request -> {}));
-        PeerDialer foreign =
-                stranger.dial("server", protocol("x", request -> {}), () -> address, 50);
+        PeerDialer foreign = stranger.dial("server", protocol("x", request -> {}), () -> address, 50);
         opened.add(foreign);
         PeerDialer mistaken = dial("another");
-        PeerDialer withoutCluster =
-                newTransport("", protocol("y", request -> {}))
-                        .dial("", protocol("y", request -> {}), () -> address, 50);
+        PeerDialer withoutCluster = newTransport("", protocol("y", request -> {}))
+                .dial("", protocol("y", request -> {}), () -> address, 50);
         opened.add(withoutCluster);
         awaitConnection(dial("server"));
         assertThat(withoutCluster.connection()).as("a peer without a cluster").isNull();
@@ -249,27 +232,26 @@ class TransportTest {
     @Test
     void newIncomingConnectionReplacesPreviousOne() throws Exception {
         AtomicInteger ended = new AtomicInteger();
-        Protocol one =
-                new Protocol(
-                        ECHO,
-                        "one",
-                        new PeerConnection.Handler() {
-                            @Override
-                            public void request(PeerConnection.Request request) {
-                                request.reply(new byte[0]);
-                            }
+        Protocol one = new Protocol(
+                ECHO,
+                "one",
+                new PeerConnection.Handler() {
+                    @Override
+                    public void request(PeerConnection.Request request) {
+                        request.reply(new byte[0]);
+                    }
 
-                            @Override
-                            public void closed(PeerConnection peerConnection) {
-                                ended.incrementAndGet();
-                            }
-                        },
-                        MAX_FRAME,
-                        MAX_FRAME * 2,
-                        Thread.ofVirtual().factory(),
-                        Role.SERVER,
-                        true,
-                        0);
+                    @Override
+                    public void closed(PeerConnection peerConnection) {
+                        ended.incrementAndGet();
+                    }
+                },
+                MAX_FRAME,
+                MAX_FRAME * 2,
+                Thread.ofVirtual().factory(),
+                Role.SERVER,
+                true,
+                0);
         Transport transport = newTransport("c1", one);
         InetSocketAddress at = transport.listen(new InetSocketAddress("127.0.0.1", 0));
         Protocol client = protocol("client", request -> {});
@@ -290,31 +272,24 @@ class TransportTest {
     void callsDoNotBlockWhenPeerStopsReading() throws Exception {
         try (ServerSocket frozen = new ServerSocket(0, 0, InetAddress.ofLiteral("127.0.0.1"))) {
             Protocol client = protocol("client", request -> {});
-            PeerDialer peer =
-                    newTransport("c1", client)
-                            .dial(
-                                    "frozen",
-                                    client,
-                                    () -> new InetSocketAddress("127.0.0.1", frozen.getLocalPort()),
-                                    50);
+            PeerDialer peer = newTransport("c1", client)
+                    .dial("frozen", client, () -> new InetSocketAddress("127.0.0.1", frozen.getLocalPort()), 50);
             opened.add(peer);
             Socket socket = frozen.accept();
             PeerHandshake.read(new DataInputStream(socket.getInputStream()));
-            socket.getOutputStream()
-                    .write(new PeerHandshake(ECHO, "c1", "frozen", "client", 0).bytes());
+            socket.getOutputStream().write(new PeerHandshake(ECHO, "c1", "frozen", "client", 0).bytes());
             PeerConnection peerConnection = awaitConnection(peer);
             byte[] body = new byte[64 << 10];
             List<CompletableFuture<byte[]>> calls = new ArrayList<>();
             for (int i = 0; i < 512; i++) {
                 calls.add(peerConnection.call((byte) 1, body, 60_000, 0));
             }
-            long rejected =
-                    calls.stream().filter(CompletableFuture::isCompletedExceptionally).count();
+            long rejected = calls.stream()
+                    .filter(CompletableFuture::isCompletedExceptionally)
+                    .count();
             assertThat(rejected).isGreaterThan(300);
             await().until(() -> !peerConnection.isOpen());
-            awaitWithoutDelay()
-                    .until(() ->
-                            calls.stream().allMatch(CompletableFuture::isCompletedExceptionally));
+            awaitWithoutDelay().until(() -> calls.stream().allMatch(CompletableFuture::isCompletedExceptionally));
         }
     }
 
@@ -334,8 +309,7 @@ class TransportTest {
             }
         }
         try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
-            socket.getOutputStream()
-                    .write(new PeerHandshake(ECHO, "c1", "liar", "server", 0).bytes());
+            socket.getOutputStream().write(new PeerHandshake(ECHO, "c1", "liar", "server", 0).bytes());
             PeerHandshake.read(new DataInputStream(socket.getInputStream()));
             new DataOutputStream(socket.getOutputStream()).writeInt(Integer.MAX_VALUE);
             socket.setSoTimeout(5000);
@@ -373,8 +347,7 @@ class TransportTest {
         listenWithSizeLimit();
         PeerConnection connection = awaitConnection(dial("server"));
         var tooLong = connection.call((byte) 1, new byte[MAX_REQUEST + 1], WAIT_MILLIS, 0);
-        assertThatThrownBy(() -> tooLong.get(WAIT_SECONDS, SECONDS))
-                .hasMessageContaining("too large");
+        assertThatThrownBy(() -> tooLong.get(WAIT_SECONDS, SECONDS)).hasMessageContaining("too large");
         byte[] longest = new byte[MAX_REQUEST];
         assertThat(connection.call((byte) 1, longest, WAIT_MILLIS, 0).get(WAIT_SECONDS, SECONDS))
                 .isEqualTo(longest);
@@ -394,8 +367,8 @@ class TransportTest {
     }
 
     /**
-     * Partial requests must count toward the memory quota. Otherwise a few large frames that never
-     * complete could exhaust the server's heap.
+     * Partial requests must count toward the memory quota. Otherwise a few large frames that never complete could
+     * exhaust the server's heap.
      */
     @Test
     void evictsConnectionsThatHoldMemoryWithPartialRequests() throws Exception {
@@ -404,9 +377,7 @@ class TransportTest {
         List<Socket> attackers = new ArrayList<>();
         try {
             for (int n = 0; n < enough; n++) {
-                attackers.add(
-                        sendPartialRequest(
-                                "127.0.0." + (2 + n / 200), MAX_REQUEST, MAX_REQUEST - 1));
+                attackers.add(sendPartialRequest("127.0.0." + (2 + n / 200), MAX_REQUEST, MAX_REQUEST - 1));
             }
             PeerConnection good = awaitConnection(dial("server"));
             byte[] large = new byte[MAX_REQUEST];
@@ -426,24 +397,22 @@ class TransportTest {
         int requests = 200;
         var answered = new AtomicInteger();
         var reply = new byte[500_000];
-        PeerConnection.Handler handler =
-                request -> {
-                    request.reply(reply);
-                    answered.incrementAndGet();
-                };
-        server =
-                newTransport(
-                        "c1",
-                        new Protocol(
-                                ECHO,
-                                "server",
-                                handler,
-                                MAX_FRAME,
-                                Integer.MAX_VALUE,
-                                Thread.ofVirtual().factory(),
-                                Role.CLIENT,
-                                true,
-                                0));
+        PeerConnection.Handler handler = request -> {
+            request.reply(reply);
+            answered.incrementAndGet();
+        };
+        server = newTransport(
+                "c1",
+                new Protocol(
+                        ECHO,
+                        "server",
+                        handler,
+                        MAX_FRAME,
+                        Integer.MAX_VALUE,
+                        Thread.ofVirtual().factory(),
+                        Role.CLIENT,
+                        true,
+                        0));
         address = server.listen(new InetSocketAddress("127.0.0.1", 0));
         try (Socket socket = sendPartialRequest("127.0.0.1", 0, 0)) {
             var frames = ByteBuffer.allocate(14 * requests);
@@ -522,15 +491,11 @@ class TransportTest {
     void keepsConnectionsAfterLocalProcessPause() throws Exception {
         PeerConnection peerConnection = awaitConnection(dial("server"));
         await().until(() ->
-                server.connections().count()
-                        == 1); // The server may not have registered the connection yet.
+                server.connections().count() == 1); // The server may not have registered the connection yet.
         long now = System.nanoTime();
         server.connections().tick(now, now + SECONDS.toNanos(60));
         assertThat(server.connections().count()).isOne();
-        assertThat(
-                        peerConnection
-                                .call((byte) 1, new byte[3], WAIT_MILLIS, 0)
-                                .get(WAIT_SECONDS, SECONDS))
+        assertThat(peerConnection.call((byte) 1, new byte[3], WAIT_MILLIS, 0).get(WAIT_SECONDS, SECONDS))
                 .hasSize(3);
     }
 
@@ -538,17 +503,15 @@ class TransportTest {
     void closesConnectionAfterReadTimeout() throws Exception {
         PeerConnection peerConnection = awaitConnection(dial("server"));
         await().until(() ->
-                server.connections().count()
-                        == 1); // The server may not have registered the connection yet.
+                server.connections().count() == 1); // The server may not have registered the connection yet.
         long now = System.nanoTime();
         server.connections().tick(now + SECONDS.toNanos(60), now + SECONDS.toNanos(60) + 1);
         await().until(() -> !peerConnection.isOpen());
     }
 
     /**
-     * An idle client connection is pinged only rarely, to save bandwidth between datacenters. Long
-     * silences are therefore normal, and the connection must time out only while it is waiting for
-     * a response.
+     * An idle client connection is pinged only rarely, to save bandwidth between datacenters. Long silences are
+     * therefore normal, and the connection must time out only while it is waiting for a response.
      */
     @Test
     void idleClientConnectionTimesOutOnlyAfterRequest() {
@@ -567,8 +530,8 @@ class TransportTest {
     }
 
     /**
-     * Closing the transport must wait for the accept thread, because the port stays bound while a
-     * thread is blocked in {@code accept}.
+     * Closing the transport must wait for the accept thread, because the port stays bound while a thread is blocked in
+     * {@code accept}.
      */
     @Test
     void portIsReusableImmediatelyAfterClose() throws Exception {
@@ -581,10 +544,10 @@ class TransportTest {
             server = newTransport("c1", protocol("server", this::respond));
             assertThat(server.listen(address)).isEqualTo(address);
             try (Socket socket = new Socket(address.getAddress(), address.getPort())) {
-                socket.getOutputStream()
-                        .write(new PeerHandshake(ECHO, "c1", "client", "server", 0).bytes());
+                socket.getOutputStream().write(new PeerHandshake(ECHO, "c1", "client", "server", 0).bytes());
                 socket.setSoTimeout(WAIT_MILLIS);
-                assertThat(PeerHandshake.read(new DataInputStream(socket.getInputStream())).from())
+                assertThat(PeerHandshake.read(new DataInputStream(socket.getInputStream()))
+                                .from())
                         .isEqualTo("server");
             }
         }
@@ -656,22 +619,21 @@ class TransportTest {
     }
 
     /**
-     * A peer with a copy of a connected server's disk must be rejected. Otherwise the same Raft ID
-     * could vote twice in one term.
+     * A peer with a copy of a connected server's disk must be rejected. Otherwise the same Raft ID could vote twice in
+     * one term.
      */
     @Test
     void rejectsClonedPeerWhileOriginalIsActive() throws Exception {
-        Protocol one =
-                new Protocol(
-                        (byte) 8,
-                        "server",
-                        this::respond,
-                        MAX_FRAME,
-                        MAX_FRAME * 4,
-                        Thread.ofPlatform().daemon().factory(),
-                        Role.SERVER,
-                        true,
-                        0);
+        Protocol one = new Protocol(
+                (byte) 8,
+                "server",
+                this::respond,
+                MAX_FRAME,
+                MAX_FRAME * 4,
+                Thread.ofPlatform().daemon().factory(),
+                Role.SERVER,
+                true,
+                0);
         server.serve(one);
         try (Socket first = sendHandshake("127.0.0.1")) {
             assertThat(isAccepted(first)).isTrue();
@@ -698,8 +660,7 @@ class TransportTest {
         socket.bind(new InetSocketAddress(from, 0));
         socket.connect(address, 20_000);
         socket.setSoTimeout(20_000);
-        socket.getOutputStream()
-                .write(new PeerHandshake((byte) 8, "c1", "peer", "server", 0).bytes());
+        socket.getOutputStream().write(new PeerHandshake((byte) 8, "c1", "peer", "server", 0).bytes());
         return socket;
     }
 

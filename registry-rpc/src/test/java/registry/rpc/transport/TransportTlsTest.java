@@ -37,10 +37,7 @@ import registry.common.encryption.Keyring;
 import registry.common.limit.MemoryBudget;
 import registry.common.tls.TlsFile;
 
-/**
- * Tests TLS connections with EC and RSA certificates, different key file formats, and trusted and
- * untrusted CAs.
- */
+/** Tests TLS connections with EC and RSA certificates, different key file formats, and trusted and untrusted CAs. */
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("verify")
 class TransportTlsTest {
@@ -68,34 +65,29 @@ class TransportTlsTest {
         }
     }
 
-    private static TransportTls tls(
-            String certificateName, boolean incoming, boolean outgoing, String name)
+    private static TransportTls tls(String certificateName, boolean incoming, boolean outgoing, String name)
             throws IOException {
-        return new TransportTls(
-                new TransportTls.Config(
-                        TlsFile.of("ca_file", file("ca.pem")),
-                        certificateName.isEmpty() ? null : file(certificateName + ".pem"),
-                        certificateName.isEmpty() ? null : file(certificateName + ".key"),
-                        incoming,
-                        false,
-                        outgoing,
-                        name,
-                        false,
-                        List.of()));
+        return new TransportTls(new TransportTls.Config(
+                TlsFile.of("ca_file", file("ca.pem")),
+                certificateName.isEmpty() ? null : file(certificateName + ".pem"),
+                certificateName.isEmpty() ? null : file(certificateName + ".key"),
+                incoming,
+                false,
+                outgoing,
+                name,
+                false,
+                List.of()));
     }
 
-    private InetSocketAddress serve(@Nullable TransportTls tls, boolean servers)
-            throws IOException {
+    private InetSocketAddress serve(@Nullable TransportTls tls, boolean servers) throws IOException {
         return serve(tls, servers ? Role.SERVER : Role.FEDERATED);
     }
 
-    private InetSocketAddress serve(@Nullable TransportTls tls, Role requiredRole)
-            throws IOException {
+    private InetSocketAddress serve(@Nullable TransportTls tls, Role requiredRole) throws IOException {
         return serve(tls, Keyring.off(), requiredRole);
     }
 
-    private InetSocketAddress serve(@Nullable TransportTls tls, Keyring keys, Role requiredRole)
-            throws IOException {
+    private InetSocketAddress serve(@Nullable TransportTls tls, Keyring keys, Role requiredRole) throws IOException {
         var transport = new Transport(() -> "", tls, keys);
         transport.serve(service(requiredRole));
         opened.add(transport);
@@ -135,10 +127,7 @@ class TransportTlsTest {
         for (int size : new int[] {0, 200, 100_000, 1_000_000}) {
             byte[] body = new byte[size];
             new Random(size).nextBytes(body);
-            assertThat(
-                            peerConnection
-                                    .call((byte) 1, body, WAIT_MILLIS, 0)
-                                    .get(WAIT_SECONDS, SECONDS))
+            assertThat(peerConnection.call((byte) 1, body, WAIT_MILLIS, 0).get(WAIT_SECONDS, SECONDS))
                     .isEqualTo(body);
         }
     }
@@ -146,21 +135,15 @@ class TransportTlsTest {
     /** Asserts that the dialer fails to connect for one second, which covers several attempts. */
     private void assertRejected(PeerDialer peer) {
         BooleanSupplier linked = () -> peer.connection() != null;
-        await().during(Duration.ofSeconds(1))
-                .atMost(Duration.ofSeconds(20))
-                .until(() -> !linked.getAsBoolean());
+        await().during(Duration.ofSeconds(1)).atMost(Duration.ofSeconds(20)).until(() -> !linked.getAsBoolean());
         assertThat(requestCount).hasValue(0);
     }
 
-    /**
-     * Asserts that the dialer is rejected, and that the client transport has recorded {@code
-     * reason} as the cause.
-     */
+    /** Asserts that the dialer is rejected, and that the client transport has recorded {@code reason} as the cause. */
     private void assertRejectedWithReason(PeerDialer peer, InetSocketAddress at, String reason) {
-        await().untilAsserted(() ->
-                assertThat(clientTransport.connections().rejectionReason(at.getAddress()))
-                        .get(STRING)
-                        .contains(reason));
+        await().untilAsserted(() -> assertThat(clientTransport.connections().rejectionReason(at.getAddress()))
+                .get(STRING)
+                .contains(reason));
         assertThat(peer.connection()).isNull();
         assertThat(requestCount).hasValue(0);
     }
@@ -211,10 +194,7 @@ class TransportTlsTest {
 
         assertRejectedWithReason(dial(tls("", false, true, ""), at), at, "same encrypt key");
         assertRejectedWithReason(dial(tls("client", false, true, ""), at), at, "same encrypt key");
-        assertRejectedWithReason(
-                dial(tls("client", false, true, ""), keyring(OTHER_KEY), at),
-                at,
-                "same encrypt key");
+        assertRejectedWithReason(dial(tls("client", false, true, ""), keyring(OTHER_KEY), at), at, "same encrypt key");
         assertConnects(dial(tls("", false, true, ""), keyring(KEY), at));
         assertConnects(dial(null, keyring(KEY), at));
     }
@@ -231,7 +211,10 @@ class TransportTlsTest {
     void negotiatesAesGcm() throws Exception {
         InetSocketAddress at = serve(tls("server", true, true, NAME), false);
         try (var socket = new Socket(at.getAddress(), at.getPort())) {
-            assertThat(tls("client", false, true, NAME).dial(socket).getSession().getCipherSuite())
+            assertThat(tls("client", false, true, NAME)
+                            .dial(socket)
+                            .getSession()
+                            .getCipherSuite())
                     .isEqualTo("TLS_AES_256_GCM_SHA384");
         }
     }
@@ -244,24 +227,19 @@ class TransportTlsTest {
     void rejectsPlaintextPeer() throws Exception {
         InetSocketAddress at = serve(tls("server", true, true, NAME), false);
         assertRejectedWithReason(
-                dial(null, at),
-                at,
-                "If the peer sets verify_incoming, configure ca_file and verify_outgoing");
+                dial(null, at), at, "If the peer sets verify_incoming, configure ca_file and verify_outgoing");
     }
 
     @Test
     void rejectsPeerWithoutCertificate() throws Exception {
         InetSocketAddress at = serve(tls("server", true, true, ""), false);
-        assertRejectedWithReason(
-                dial(tls("", false, true, ""), at), at, "the peer requires a client certificate");
+        assertRejectedWithReason(dial(tls("", false, true, ""), at), at, "the peer requires a client certificate");
     }
 
     @Test
     void rejectsUntrustedClientOrWrongServerName() throws Exception {
         InetSocketAddress at = serve(tls("server", true, true, ""), false);
-        var untrusted =
-                new TransportTls(
-                        tlsConfig(file("ca.pem"), file("stranger.pem"), file("stranger.key")));
+        var untrusted = new TransportTls(tlsConfig(file("ca.pem"), file("stranger.pem"), file("stranger.key")));
         assertRejectedWithReason(dial(untrusted, at), at, "TLS settings or the certificate in ");
         assertRejectedWithReason(dial(tls("", false, true, "x"), at), at, "is not valid for x");
     }
@@ -269,13 +247,12 @@ class TransportTlsTest {
     @Test
     void rejectsServerWithUntrustedCertificate() throws Exception {
         InetSocketAddress at = serve(tls("stranger", false, true, ""), false);
-        assertRejectedWithReason(
-                dial(tls("client", false, true, ""), at), at, "is not signed by a CA in ");
+        assertRejectedWithReason(dial(tls("client", false, true, ""), at), at, "is not signed by a CA in ");
     }
 
     /**
-     * A dialer must reject a server that presents a client agent's certificate. A server must also
-     * reject a peer that uses such a certificate for a server-only protocol.
+     * A dialer must reject a server that presents a client agent's certificate. A server must also reject a peer that
+     * uses such a certificate for a server-only protocol.
      */
     @Test
     void rejectsClientCertificateInServerRole() throws Exception {
@@ -286,10 +263,7 @@ class TransportTlsTest {
         assertConnects(dial(tls("server", true, true, NAME), raft));
     }
 
-    /**
-     * During a rolling migration to TLS, plaintext is accepted until {@code verify_incoming} is
-     * set.
-     */
+    /** During a rolling migration to TLS, plaintext is accepted until {@code verify_incoming} is set. */
     @Test
     void acceptsPlaintextAndTlsWithoutVerifyIncoming() throws Exception {
         InetSocketAddress at = serve(tls("server", false, false, ""), false);
@@ -299,30 +273,23 @@ class TransportTlsTest {
     }
 
     /**
-     * Follows the CA rotation steps in {@code docs/guides/tls.md}. An existing connection must stay
-     * open throughout.
+     * Follows the CA rotation steps in {@code docs/guides/tls.md}. An existing connection must stay open throughout.
      */
     @Test
     void rotatesCaWithoutDroppingConnections(@TempDir Path dir) throws Exception {
         var both = dir.resolve("both.pem");
-        Files.writeString(
-                both, Files.readString(file("ca.pem")) + Files.readString(file("other-ca.pem")));
-        TransportTls.Config first =
-                tlsConfig(file("ca.pem"), file("server.pem"), file("server.key"));
+        Files.writeString(both, Files.readString(file("ca.pem")) + Files.readString(file("other-ca.pem")));
+        TransportTls.Config first = tlsConfig(file("ca.pem"), file("server.pem"), file("server.key"));
         var server = new TransportTls(first);
         var client = new TransportTls(first);
         InetSocketAddress at = serve(server, false);
         PeerDialer old = dial(client, at);
         assertConnects(old);
         PeerConnection lasting = old.connection();
-        for (TransportTls.Config step :
-                List.of(
-                        tlsConfig(both, file("server.pem"), file("server.key")),
-                        tlsConfig(both, file("stranger.pem"), file("stranger.key")),
-                        tlsConfig(
-                                file("other-ca.pem"),
-                                file("stranger.pem"),
-                                file("stranger.key")))) {
+        for (TransportTls.Config step : List.of(
+                tlsConfig(both, file("server.pem"), file("server.key")),
+                tlsConfig(both, file("stranger.pem"), file("stranger.key")),
+                tlsConfig(file("other-ca.pem"), file("stranger.pem"), file("stranger.key")))) {
             server.reload(step);
             assertConnects(dial(client, at));
             client.reload(step);
@@ -336,24 +303,22 @@ class TransportTlsTest {
 
     @Test
     void reloadAppliesVerificationSettings() throws Exception {
-        var lenient =
-                new TransportTls.Config(
-                        TlsFile.of("ca_file", file("ca.pem")),
-                        file("server.pem"),
-                        file("server.key"),
-                        false,
-                        false,
-                        false,
-                        "",
-                        false,
-                        List.of());
+        var lenient = new TransportTls.Config(
+                TlsFile.of("ca_file", file("ca.pem")),
+                file("server.pem"),
+                file("server.key"),
+                false,
+                false,
+                false,
+                "",
+                false,
+                List.of());
         var server = new TransportTls(lenient);
         var client = new TransportTls(lenient);
         InetSocketAddress at = serve(server, false);
         assertConnects(dial(client, at));
 
-        TransportTls.Config strict =
-                tlsConfig(file("ca.pem"), file("server.pem"), file("server.key"));
+        TransportTls.Config strict = tlsConfig(file("ca.pem"), file("server.pem"), file("server.key"));
         server.reload(strict);
         requestCount.set(0);
         assertRejected(dial(client, at));
@@ -363,48 +328,40 @@ class TransportTlsTest {
 
     @Test
     void keepsCertificatesWhenReloadFails(@TempDir Path dir) throws Exception {
-        var server =
-                new TransportTls(tlsConfig(file("ca.pem"), file("server.pem"), file("server.key")));
+        var server = new TransportTls(tlsConfig(file("ca.pem"), file("server.pem"), file("server.key")));
         InetSocketAddress at = serve(server, false);
-        for (var invalid :
-                List.of(
-                        tlsConfig(file("ca.pem"), file("server.pem"), file("client.key")),
-                        tlsConfig(dir.resolve("none"), file("server.pem"), file("server.key")))) {
+        for (var invalid : List.of(
+                tlsConfig(file("ca.pem"), file("server.pem"), file("client.key")),
+                tlsConfig(dir.resolve("none"), file("server.pem"), file("server.key")))) {
             assertThatThrownBy(() -> server.reload(invalid)).isInstanceOf(IOException.class);
         }
         assertConnects(dial(tls("client", true, true, NAME), at));
     }
 
     /**
-     * With {@code auto_encrypt.allow_tls}, a peer without a certificate may connect over TLS, but
-     * only as a client agent.
+     * With {@code auto_encrypt.allow_tls}, a peer without a certificate may connect over TLS, but only as a client
+     * agent.
      */
     @Test
     void limitsPeerWithoutCertificateToClientRole() throws Exception {
-        var server =
-                new TransportTls(
-                        new TransportTls.Config(
-                                TlsFile.of("ca_file", file("ca.pem")),
-                                file("server.pem"),
-                                file("server.key"),
-                                true,
-                                true,
-                                true,
-                                NAME,
-                                false,
-                                List.of()));
+        var server = new TransportTls(new TransportTls.Config(
+                TlsFile.of("ca_file", file("ca.pem")),
+                file("server.pem"),
+                file("server.key"),
+                true,
+                true,
+                true,
+                NAME,
+                false,
+                List.of()));
         InetSocketAddress agents = serve(server, Role.CLIENT);
         InetSocketAddress datacenters = serve(server, Role.FEDERATED);
         InetSocketAddress servers = serve(server, Role.SERVER);
         TransportTls withoutCertificate = tls("", false, true, NAME);
         assertRejectedWithReason(
-                dial(withoutCertificate, datacenters),
-                datacenters,
-                "server, set cert_file and key_file");
-        assertRejectedWithReason(
-                dial(withoutCertificate, servers), servers, "server, set cert_file and key_file");
-        assertRejectedWithReason(
-                dial(null, agents), agents, "configure ca_file and verify_outgoing");
+                dial(withoutCertificate, datacenters), datacenters, "server, set cert_file and key_file");
+        assertRejectedWithReason(dial(withoutCertificate, servers), servers, "server, set cert_file and key_file");
+        assertRejectedWithReason(dial(null, agents), agents, "configure ca_file and verify_outgoing");
         assertRejected(dial(tls("client", false, true, NAME), servers));
         assertConnects(dial(withoutCertificate, agents));
         assertConnects(dial(tls("client", false, true, NAME), datacenters));
@@ -442,41 +399,25 @@ class TransportTlsTest {
     void errorNamesSettingOfInvalidFile(@TempDir Path dir) throws Exception {
         Path none = dir.resolve("none");
         Path text = Files.writeString(dir.resolve("text"), "hello");
-        assertThatThrownBy(() ->
-                        new TransportTls(tlsConfig(none, file("server.pem"), file("server.key"))))
+        assertThatThrownBy(() -> new TransportTls(tlsConfig(none, file("server.pem"), file("server.key"))))
                 .hasMessageContaining("ca_file: failed to read");
-        assertThatThrownBy(() ->
-                        new TransportTls(tlsConfig(text, file("server.pem"), file("server.key"))))
+        assertThatThrownBy(() -> new TransportTls(tlsConfig(text, file("server.pem"), file("server.key"))))
                 .hasMessageContaining("ca_file");
-        assertThatThrownBy(
-                        () -> new TransportTls(tlsConfig(file("ca.pem"), text, file("server.key"))))
+        assertThatThrownBy(() -> new TransportTls(tlsConfig(file("ca.pem"), text, file("server.key"))))
                 .hasMessageContaining("cert_file");
-        assertThatThrownBy(
-                        () -> new TransportTls(tlsConfig(file("ca.pem"), file("server.pem"), text)))
+        assertThatThrownBy(() -> new TransportTls(tlsConfig(file("ca.pem"), file("server.pem"), text)))
                 .hasMessageContaining("key_file");
-        Path cut =
-                Files.writeString(
-                        dir.resolve("cut"), Files.readString(file("client.key")).replace("M", "A"));
-        assertThatThrownBy(
-                        () -> new TransportTls(tlsConfig(file("ca.pem"), file("client.pem"), cut)))
+        Path cut = Files.writeString(
+                dir.resolve("cut"), Files.readString(file("client.key")).replace("M", "A"));
+        assertThatThrownBy(() -> new TransportTls(tlsConfig(file("ca.pem"), file("client.pem"), cut)))
                 .hasMessageContaining("key_file");
-        assertThatThrownBy(() ->
-                        new TransportTls(
-                                tlsConfig(file("ca.pem"), file("server.pem"), file("client.key"))))
+        assertThatThrownBy(() -> new TransportTls(tlsConfig(file("ca.pem"), file("server.pem"), file("client.key"))))
                 .as("a key that does not match the certificate")
                 .hasMessageContaining("key_file");
     }
 
     private static TransportTls.Config tlsConfig(Path ca, Path certificate, Path key) {
         return new TransportTls.Config(
-                TlsFile.of("ca_file", ca),
-                certificate,
-                key,
-                true,
-                false,
-                true,
-                "",
-                false,
-                List.of());
+                TlsFile.of("ca_file", ca), certificate, key, true, false, true, "", false, List.of());
     }
 }

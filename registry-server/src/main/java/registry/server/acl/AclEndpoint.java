@@ -49,8 +49,7 @@ import registry.server.state.TableDef;
  * The {@code /v1/acl} endpoints for tokens, policies and roles, modeled on Consul 1.9.8.
  *
  * @param dataDir this server's data directory, which may contain the bootstrap reset file
- * @param replicator the supplier of the replicator. It returns null if this is not a secondary
- *     datacenter.
+ * @param replicator the supplier of the replicator. It returns null if this is not a secondary datacenter.
  */
 public record AclEndpoint(
         Proposer proposer,
@@ -64,109 +63,67 @@ public record AclEndpoint(
     private static final Permission WRITE = Permission.write(Resource.ACL, "");
 
     /**
-     * The internal route that agents call to resolve a request's token to a {@link
-     * registry.common.acl.ResolvedToken}.
+     * The internal route that agents call to resolve a request's token to a {@link registry.common.acl.ResolvedToken}.
      */
-    public static final ServerRoute<AclEndpoint> GRANT =
-            read("ACL.Grant", null, AclEndpoint::grant);
+    public static final ServerRoute<AclEndpoint> GRANT = read("ACL.Grant", null, AclEndpoint::grant);
 
     /** The internal route that returns the {@link AclDenials} of the responding server. */
-    public static final ServerRoute<AclEndpoint> DENIALS =
-            read("ACL.Refusals", READ, (_, _) -> denials());
+    public static final ServerRoute<AclEndpoint> DENIALS = read("ACL.Refusals", READ, (_, _) -> denials());
 
     /**
-     * The internal route that returns the tokens, policies and roles for replication to another
-     * datacenter. If the parameter {@code known} equals their current digest, the caller is up to
-     * date and the lists are empty.
+     * The internal route that returns the tokens, policies and roles for replication to another datacenter. If the
+     * parameter {@code known} equals their current digest, the caller is up to date and the lists are empty.
      */
     public static final ServerRoute<AclEndpoint> REPLICATION_SOURCE =
             read("ACL.Source", WRITE, AclEndpoint::source, "known");
 
-    public static final List<ServerRoute<AclEndpoint>> ROUTES =
-            List.of(
-                    read("/v1/acl/token/self", null, AclEndpoint::self, "expanded"),
-                    read("/v1/acl/token/", READ, AclEndpoint::token, "expanded"),
-                    read("/v1/acl/policy/", READ, (_, request) -> policy(request.name(), "")),
-                    read("/v1/acl/policy/name/", READ, (_, request) -> policy("", request.name())),
-                    read("/v1/acl/role/", READ, (_, request) -> role(request.name(), "")),
-                    read("/v1/acl/role/name/", READ, (_, request) -> role("", request.name())),
-                    read(
-                            "/v1/acl/tokens",
-                            READ,
-                            (_, request) -> tokens(request),
-                            "policy",
-                            "role",
-                            "servicename",
-                            "authmethod"),
-                    read("/v1/acl/policies", READ, (_, _) -> policies()),
-                    read("/v1/acl/roles", READ, (_, request) -> roles(request), "policy"),
-                    mutation(
-                            "PUT",
-                            "/v1/acl/token",
-                            AclTables.TOKENS,
-                            AclRequestParser::createToken),
-                    mutation(
-                            "PUT",
-                            "/v1/acl/token/",
-                            AclTables.TOKENS,
-                            AclRequestParser::updateToken),
-                    mutation(
-                            "PUT",
-                            "/v1/acl/token/*/clone",
-                            AclTables.TOKENS,
-                            AclRequestParser::cloneToken),
-                    mutation(
-                            "DELETE",
-                            "/v1/acl/token/",
-                            AclTables.TOKENS,
-                            AclRequestParser::deleteToken),
-                    mutation(
-                            "PUT",
-                            "/v1/acl/policy",
-                            AclTables.POLICIES,
-                            AclRequestParser::putPolicy),
-                    mutation(
-                            "PUT",
-                            "/v1/acl/policy/",
-                            AclTables.POLICIES,
-                            AclRequestParser::putPolicy),
-                    mutation(
-                            "DELETE",
-                            "/v1/acl/policy/",
-                            AclTables.POLICIES,
-                            AclRequestParser::deletePolicy),
-                    mutation("PUT", "/v1/acl/role", AclTables.ROLES, AclRequestParser::putRole),
-                    mutation("PUT", "/v1/acl/role/", AclTables.ROLES, AclRequestParser::putRole),
-                    mutation(
-                            "DELETE",
-                            "/v1/acl/role/",
-                            AclTables.ROLES,
-                            AclRequestParser::deleteRole),
-                    write("PUT", "/v1/acl/bootstrap", AclEndpoint::bootstrap)
-                            .with(RouteFlag.ANONYMOUS),
-                    leaderQuery("GET", "/v1/acl/replication", AclEndpoint::replication),
-                    write("PUT", "/v1/acl/replication", AclEndpoint::acceptPrimary),
-                    leaderQuery("POST", "/v1/internal/acl/authorize", AclEndpoint::authorize),
-                    leaderQuery("GET", "/v1/acl/templated-policies", AclEndpoint::templates),
-                    leaderQuery("GET", "/v1/acl/templated-policy/name/", AclEndpoint::template),
-                    leaderQuery("POST", "/v1/acl/templated-policy/preview/", AclEndpoint::preview),
-                    leaderQuery("GET", "/v1/acl/", AclEndpoint::unsupported),
-                    leaderQuery("PUT", "/v1/acl/", AclEndpoint::unsupported),
-                    leaderQuery("POST", "/v1/acl/", AclEndpoint::unsupported),
-                    leaderQuery("DELETE", "/v1/acl/", AclEndpoint::unsupported),
-                    GRANT,
-                    DENIALS,
-                    REPLICATION_SOURCE);
+    public static final List<ServerRoute<AclEndpoint>> ROUTES = List.of(
+            read("/v1/acl/token/self", null, AclEndpoint::self, "expanded"),
+            read("/v1/acl/token/", READ, AclEndpoint::token, "expanded"),
+            read("/v1/acl/policy/", READ, (_, request) -> policy(request.name(), "")),
+            read("/v1/acl/policy/name/", READ, (_, request) -> policy("", request.name())),
+            read("/v1/acl/role/", READ, (_, request) -> role(request.name(), "")),
+            read("/v1/acl/role/name/", READ, (_, request) -> role("", request.name())),
+            read(
+                    "/v1/acl/tokens",
+                    READ,
+                    (_, request) -> tokens(request),
+                    "policy",
+                    "role",
+                    "servicename",
+                    "authmethod"),
+            read("/v1/acl/policies", READ, (_, _) -> policies()),
+            read("/v1/acl/roles", READ, (_, request) -> roles(request), "policy"),
+            mutation("PUT", "/v1/acl/token", AclTables.TOKENS, AclRequestParser::createToken),
+            mutation("PUT", "/v1/acl/token/", AclTables.TOKENS, AclRequestParser::updateToken),
+            mutation("PUT", "/v1/acl/token/*/clone", AclTables.TOKENS, AclRequestParser::cloneToken),
+            mutation("DELETE", "/v1/acl/token/", AclTables.TOKENS, AclRequestParser::deleteToken),
+            mutation("PUT", "/v1/acl/policy", AclTables.POLICIES, AclRequestParser::putPolicy),
+            mutation("PUT", "/v1/acl/policy/", AclTables.POLICIES, AclRequestParser::putPolicy),
+            mutation("DELETE", "/v1/acl/policy/", AclTables.POLICIES, AclRequestParser::deletePolicy),
+            mutation("PUT", "/v1/acl/role", AclTables.ROLES, AclRequestParser::putRole),
+            mutation("PUT", "/v1/acl/role/", AclTables.ROLES, AclRequestParser::putRole),
+            mutation("DELETE", "/v1/acl/role/", AclTables.ROLES, AclRequestParser::deleteRole),
+            write("PUT", "/v1/acl/bootstrap", AclEndpoint::bootstrap).with(RouteFlag.ANONYMOUS),
+            leaderQuery("GET", "/v1/acl/replication", AclEndpoint::replication),
+            write("PUT", "/v1/acl/replication", AclEndpoint::acceptPrimary),
+            leaderQuery("POST", "/v1/internal/acl/authorize", AclEndpoint::authorize),
+            leaderQuery("GET", "/v1/acl/templated-policies", AclEndpoint::templates),
+            leaderQuery("GET", "/v1/acl/templated-policy/name/", AclEndpoint::template),
+            leaderQuery("POST", "/v1/acl/templated-policy/preview/", AclEndpoint::preview),
+            leaderQuery("GET", "/v1/acl/", AclEndpoint::unsupported),
+            leaderQuery("PUT", "/v1/acl/", AclEndpoint::unsupported),
+            leaderQuery("POST", "/v1/acl/", AclEndpoint::unsupported),
+            leaderQuery("DELETE", "/v1/acl/", AclEndpoint::unsupported),
+            GRANT,
+            DENIALS,
+            REPLICATION_SOURCE);
 
-    private static final List<String> TOKEN_FILTERS =
-            List.of("policy", "role", "servicename", "authmethod");
+    private static final List<String> TOKEN_FILTERS = List.of("policy", "role", "servicename", "authmethod");
 
     private static final int MAX_AUTHORIZATIONS = 64;
 
-    /**
-     * The first path segments of the legacy ACL API, which Consul deprecated in 1.4 and removed in
-     * 1.11.
-     */
+    /** The first path segments of the legacy ACL API, which Consul deprecated in 1.4 and removed in 1.11. */
     private static final Set<String> LEGACY_PATHS =
             Set.of("create", "update", "destroy", "info", "clone", "list", "rules");
 
@@ -183,8 +140,7 @@ public record AclEndpoint(
     /**
      * Creates a query route that requires ACLs to be enabled.
      *
-     * @param permission the required permission, or null if the route only describes the caller's
-     *     token
+     * @param permission the required permission, or null if the route only describes the caller's token
      */
     private static ServerRoute<AclEndpoint> read(
             String path,
@@ -213,16 +169,14 @@ public record AclEndpoint(
 
     private static ServerRoute<AclEndpoint> leaderQuery(
             String method, String path, ServerRoute.Handler<AclEndpoint> handler) {
-        return ServerRoute.leaderQuery(method, path, onReadyLeader(handler))
-                .with(RouteFlag.NAMESPACED);
+        return ServerRoute.leaderQuery(method, path, onReadyLeader(handler)).with(RouteFlag.NAMESPACED);
     }
 
     /**
-     * Wraps a handler so that it runs only if ACLs are enabled and this leader has applied all
-     * entries of earlier terms.
+     * Wraps a handler so that it runs only if ACLs are enabled and this leader has applied all entries of earlier
+     * terms.
      */
-    private static ServerRoute.Handler<AclEndpoint> onReadyLeader(
-            ServerRoute.Handler<AclEndpoint> handler) {
+    private static ServerRoute.Handler<AclEndpoint> onReadyLeader(ServerRoute.Handler<AclEndpoint> handler) {
         return (endpoint, state, caller, request) -> {
             endpoint.requireEnabled();
             if (!endpoint.consensus.isReadyLeader()) {
@@ -238,28 +192,23 @@ public record AclEndpoint(
     }
 
     /**
-     * Creates a route that creates, updates or deletes an ACL object. A secondary datacenter
-     * normally forwards the request to the primary datacenter. It handles the request itself if the
-     * object is a new local token, or was created or modified in that secondary datacenter.
+     * Creates a route that creates, updates or deletes an ACL object. A secondary datacenter normally forwards the
+     * request to the primary datacenter. It handles the request itself if the object is a new local token, or was
+     * created or modified in that secondary datacenter.
      */
     private static ServerRoute<AclEndpoint> mutation(
             String method, String path, TableDef<?> table, ParserMethod parserMethod) {
-        return write(
-                method,
-                path,
-                (endpoint, state, caller, request) -> {
-                    Supplier<AclOp<?>> command =
-                            parserMethod.parse(endpoint.parser(), state, request);
-                    caller.require(WRITE);
-                    AclReplicator primary = endpoint.replicator.get();
-                    return primary == null || isLocal(state, table, request.name(), command)
-                            ? ApiResponse.json(request, endpoint.propose(command.get()))
-                            : primary.forwardToPrimary(request);
-                });
+        return write(method, path, (endpoint, state, caller, request) -> {
+            Supplier<AclOp<?>> command = parserMethod.parse(endpoint.parser(), state, request);
+            caller.require(WRITE);
+            AclReplicator primary = endpoint.replicator.get();
+            return primary == null || isLocal(state, table, request.name(), command)
+                    ? ApiResponse.json(request, endpoint.propose(command.get()))
+                    : primary.forwardToPrimary(request);
+        });
     }
 
-    private static boolean isLocal(
-            State state, TableDef<?> table, String id, Supplier<AclOp<?>> change) {
+    private static boolean isLocal(State state, TableDef<?> table, String id, Supplier<AclOp<?>> change) {
         return id.isEmpty()
                 ? change.get() instanceof AclOp.CreateToken(AclToken token, var _) && token.local()
                 : ReplicatedAclTable.isLocal(state, table, Keys.fold(id));
@@ -270,16 +219,12 @@ public record AclEndpoint(
         return Json.tree(proposer.propose(op).toString().getBytes(StandardCharsets.UTF_8));
     }
 
-    /**
-     * Creates the first management token. The response repeats the secret in the legacy field
-     * {@code ID}.
-     */
+    /** Creates the first management token. The response repeats the secret in the legacy field {@code ID}. */
     ApiResponse bootstrap(State state, Authorizer caller, ServerRequest request) {
         AclReplicator activeReplicator = replicator.get();
         if (activeReplicator != null) {
-            throw ApiException.rejected(
-                    "ACLs must be bootstrapped in the primary datacenter "
-                            + activeReplicator.status().sourceDatacenter());
+            throw ApiException.rejected("ACLs must be bootstrapped in the primary datacenter "
+                    + activeReplicator.status().sourceDatacenter());
         }
         if (isInitialManagementPending(state)) {
             // The request is retried until the leader task of AclFeature has created the token.
@@ -290,7 +235,9 @@ public record AclEndpoint(
         // Anyone can call this route without a token, so check the request before proposing it.
         // This keeps rejected requests out of the Raft log. Skip the check when retrying a
         // bootstrap that was already applied, because the retry must receive the stored result.
-        if (WriteContext.unloggedRetry().flatMap(id -> DedupTable.outcome(state, id)).isEmpty()) {
+        if (WriteContext.unloggedRetry()
+                .flatMap(id -> DedupTable.outcome(state, id))
+                .isEmpty()) {
             op.requireAllowed(state);
             requireEnabledOnAllServers();
         }
@@ -307,20 +254,16 @@ public record AclEndpoint(
 
     private boolean isInitialManagementPending(State state) {
         String secret = config.initialManagement();
-        return !secret.isEmpty()
-                && state.index(AclTables.BOOTSTRAP) == 0
-                && !AclTables.isSecretInUse(state, secret);
+        return !secret.isEmpty() && state.index(AclTables.BOOTSTRAP) == 0 && !AclTables.isSecretInUse(state, secret);
     }
 
     private void requireEnabledOnAllServers() {
-        List<String> disabled =
-                consensus.statuses().stream()
-                        .filter(status ->
-                                status.belongsToOrMayJoin(consensus.clusterId().orElse("")))
-                        .filter(status ->
-                                status.resources().acl().equals(ServerStatus.ACL_DISABLED))
-                        .map(status -> status.server().name())
-                        .toList();
+        List<String> disabled = consensus.statuses().stream()
+                .filter(status ->
+                        status.belongsToOrMayJoin(consensus.clusterId().orElse("")))
+                .filter(status -> status.resources().acl().equals(ServerStatus.ACL_DISABLED))
+                .map(status -> status.server().name())
+                .toList();
         if (!disabled.isEmpty()) {
             throw ApiException.rejected(
                     "cannot bootstrap while ACLs are disabled on %s: set acl.enabled = true there, and restart the agent",
@@ -331,10 +274,7 @@ public record AclEndpoint(
     ApiResponse replication(State state, Authorizer caller, ServerRequest request) {
         AclReplicator activeReplicator = replicator.get();
         return ApiResponse.json(
-                request,
-                activeReplicator == null
-                        ? AclReplication.NONE
-                        : redacted(activeReplicator.status(), caller));
+                request, activeReplicator == null ? AclReplication.NONE : redacted(activeReplicator.status(), caller));
     }
 
     /** The status is public, but its conflicts name policies, roles and tokens. */
@@ -345,8 +285,8 @@ public record AclEndpoint(
     }
 
     /**
-     * Records the operator's confirmation that replication may continue after the primary
-     * datacenter has been recreated.
+     * Records the operator's confirmation that replication may continue after the primary datacenter has been
+     * recreated.
      */
     ApiResponse acceptPrimary(State state, Authorizer caller, ServerRequest request) {
         caller.require(WRITE);
@@ -369,9 +309,7 @@ public record AclEndpoint(
 
     ApiResponse preview(State state, Authorizer caller, ServerRequest request) {
         caller.require(READ);
-        var variables =
-                RequestBodyDecoder.readOptional(
-                        request.body(), body -> body.record(AclGrants.Variables.class));
+        var variables = RequestBodyDecoder.readOptional(request.body(), body -> body.record(AclGrants.Variables.class));
         return ApiResponse.json(request, PolicyTemplates.preview(request.name(), variables));
     }
 
@@ -387,7 +325,10 @@ public record AclEndpoint(
      * @param allow whether the caller's token has the permission; ignored in a request
      */
     private record AuthorizationCheck(
-            String resource, String segment, String access, @Nullable Boolean allow) {
+            String resource,
+            String segment,
+            String access,
+            @Nullable Boolean allow) {
         AuthorizationCheck evaluate(CompiledPolicy rules) {
             Resource parsedResource = Resource.of(resource).orElse(null);
             AccessLevel accessLevel = AccessLevel.of(access).orElse(null);
@@ -405,19 +346,16 @@ public record AclEndpoint(
     private static void checkAuthorizationCount(int count) {
         if (count > MAX_AUTHORIZATIONS) {
             throw ApiException.badRequest(
-                    "Refusing to process more than %d authorizations at once"
-                            .formatted(MAX_AUTHORIZATIONS));
+                    "Refusing to process more than %d authorizations at once".formatted(MAX_AUTHORIZATIONS));
         }
     }
 
     ApiResponse authorize(State state, Authorizer caller, ServerRequest request) {
-        List<AuthorizationCheck> checks =
-                RequestBodyDecoder.readList(
-                        request.body(),
-                        AuthorizationCheck.class,
-                        AclEndpoint::checkAuthorizationCount);
+        List<AuthorizationCheck> checks = RequestBodyDecoder.readList(
+                request.body(), AuthorizationCheck.class, AclEndpoint::checkAuthorizationCount);
         return ApiResponse.json(
-                request, checks.stream().map(each -> each.evaluate(caller.rules())).toList());
+                request,
+                checks.stream().map(each -> each.evaluate(caller.rules())).toList());
     }
 
     private static ReadPlan read(String scope, ReadPlan.Query query) {
@@ -425,27 +363,25 @@ public record AclEndpoint(
     }
 
     /**
-     * Serves {@code /v1/acl/tokens}, optionally filtered by {@code policy}, {@code role}, {@code
-     * servicename} or {@code authmethod}. Secrets are hidden unless the caller has {@code
-     * acl:write}.
+     * Serves {@code /v1/acl/tokens}, optionally filtered by {@code policy}, {@code role}, {@code servicename} or
+     * {@code authmethod}. Secrets are hidden unless the caller has {@code acl:write}.
      */
     private static ReadPlan tokens(ServerRequest request) {
-        if (TOKEN_FILTERS.stream().filter(name -> !request.first(name).isEmpty()).count() > 1) {
-            throw ApiException.rejected(
-                    "can only filter by one of policy, role, serviceName, or methodName at a time");
+        if (TOKEN_FILTERS.stream()
+                        .filter(name -> !request.first(name).isEmpty())
+                        .count()
+                > 1) {
+            throw ApiException.rejected("can only filter by one of policy, role, serviceName, or methodName at a time");
         }
         return read(
                 AclTables.TOKENS.name(),
-                (state, caller) ->
-                        AclTables.tokens(state).stream()
-                                .filter(token ->
-                                        matchesService(token, request.first("servicename")))
-                                .filter(token ->
-                                        matchesAuthMethod(token, request.first("authmethod")))
-                                .map(token -> AclObjects.toResponseJson(state, token))
-                                .filter(token -> matchesFilters(token, request))
-                                .map(token -> caller.allows(WRITE) ? token : hideSecret(token))
-                                .toList());
+                (state, caller) -> AclTables.tokens(state).stream()
+                        .filter(token -> matchesService(token, request.first("servicename")))
+                        .filter(token -> matchesAuthMethod(token, request.first("authmethod")))
+                        .map(token -> AclObjects.toResponseJson(state, token))
+                        .filter(token -> matchesFilters(token, request))
+                        .map(token -> caller.allows(WRITE) ? token : hideSecret(token))
+                        .toList());
     }
 
     private static boolean matchesAuthMethod(AclToken token, String method) {
@@ -458,13 +394,12 @@ public record AclEndpoint(
     }
 
     private static boolean matchesService(AclToken token, String service) {
-        return service.isEmpty()
-                || PolicyTemplates.serviceNames(token.grants()).anyMatch(service::equalsIgnoreCase);
+        return service.isEmpty() || PolicyTemplates.serviceNames(token.grants()).anyMatch(service::equalsIgnoreCase);
     }
 
     /**
-     * Hides the secret and replaces the stored hash. That hash covers the secret, so a reader could
-     * use it to guess a weak {@code initial_management} token offline.
+     * Hides the secret and replaces the stored hash. That hash covers the secret, so a reader could use it to guess a
+     * weak {@code initial_management} token offline.
      */
     private static ObjectNode hideSecret(ObjectNode token) {
         token.put("SecretID", "<hidden>").put("Hash", "");
@@ -472,19 +407,15 @@ public record AclEndpoint(
     }
 
     /**
-     * Returns whether any element of the list {@code listName} has the value {@code expected} in
-     * {@code field}. Returns true if {@code expected} is empty.
+     * Returns whether any element of the list {@code listName} has the value {@code expected} in {@code field}. Returns
+     * true if {@code expected} is empty.
      */
-    private static boolean listContains(
-            JsonNode object, String listName, String field, String expected) {
+    private static boolean listContains(JsonNode object, String listName, String field, String expected) {
         return expected.isEmpty()
                 || object.path(listName).findValuesAsText(field).contains(expected);
     }
 
-    /**
-     * Returns the object, or a 403 "ACL not found" response if the object is null, as Consul 1.9.8
-     * does.
-     */
+    /** Returns the object, or a 403 "ACL not found" response if the object is null, as Consul 1.9.8 does. */
     private static Object orNotFound(@Nullable Object object) {
         return object == null ? ApiResponse.text(403, ErrorTexts.ACL_NOT_FOUND) : object;
     }
@@ -495,27 +426,16 @@ public record AclEndpoint(
         String accessorId = Keys.fold(request.name());
         return read(
                 tokenScope(request),
-                (state, caller) ->
-                        orNotFound(
-                                renderToken(
-                                        request,
-                                        state,
-                                        AclTables.token(state, accessorId),
-                                        caller.allows(WRITE))));
+                (state, caller) -> orNotFound(
+                        renderToken(request, state, AclTables.token(state, accessorId), caller.allows(WRITE))));
     }
 
     /** Serves {@code /v1/acl/token/self}. */
     private ReadPlan self(ServerRequest request) {
         return read(
                 tokenScope(request),
-                (state, _) ->
-                        orNotFound(
-                                renderToken(
-                                        request,
-                                        state,
-                                        StateTokenResolver.authenticate(
-                                                state, request.token(), clock.now()),
-                                        true)));
+                (state, _) -> orNotFound(renderToken(
+                        request, state, StateTokenResolver.authenticate(state, request.token(), clock.now()), true)));
     }
 
     /** An expanded token includes the rules of its policies. */
@@ -533,27 +453,25 @@ public record AclEndpoint(
             hideSecret(json);
         }
         if (request.has("expanded")) {
-            var expansion =
-                    new AclTokenExpansion(
-                            tokens.policies(state, token), config.defaultPolicy().toString());
+            var expansion = new AclTokenExpansion(
+                    tokens.policies(state, token), config.defaultPolicy().toString());
             json.setAll(Json.mapper().<ObjectNode>valueToTree(expansion));
         }
         return json;
     }
 
     /**
-     * Returns the missing permissions that this server has recorded. The list covers both denied
-     * requests and requests that were allowed only because the default policy is {@code warn}.
+     * Returns the missing permissions that this server has recorded. The list covers both denied requests and requests
+     * that were allowed only because the default policy is {@code warn}.
      */
     private static ReadPlan denials() {
         return read(TokenResolver.SCOPE, (state, _) -> AclDenials.all());
     }
 
     /**
-     * Resolves the request's token to a {@link registry.common.acl.ResolvedToken} for an agent.
-     * Agents keep one such query open per token, so unrelated ACL changes must not end it. The
-     * index covers only the token itself, because every blocking query also ends when its caller's
-     * rules change.
+     * Resolves the request's token to a {@link registry.common.acl.ResolvedToken} for an agent. Agents keep one such
+     * query open per token, so unrelated ACL changes must not end it. The index covers only the token itself, because
+     * every blocking query also ends when its caller's rules change.
      */
     private ReadPlan grant(ServerRequest request) {
         return ReadPlan.of(
@@ -565,59 +483,48 @@ public record AclEndpoint(
 
     private ReadPlan source(ServerRequest request) {
         String known = request.first("known");
-        return read(
-                TokenResolver.SCOPE,
-                (state, _) -> AclReplicationPayload.of(state, known, clock.now()));
+        return read(TokenResolver.SCOPE, (state, _) -> AclReplicationPayload.of(state, known, clock.now()));
     }
 
     /** Serves {@code /v1/acl/policies}, which omits the rules. */
     private static ReadPlan policies() {
         return read(
                 AclTables.POLICIES.name(),
-                (state, _) ->
-                        state.table(AclTables.POLICIES).rows().values().stream()
-                                .map(policy -> {
-                                    ObjectNode listed = AclObjects.toResponseJson(state, policy);
-                                    listed.remove("Rules");
-                                    listed.putIfAbsent("Datacenters", listed.nullNode());
-                                    return listed;
-                                })
-                                .toList());
+                (state, _) -> state.table(AclTables.POLICIES).rows().values().stream()
+                        .map(policy -> {
+                            ObjectNode listed = AclObjects.toResponseJson(state, policy);
+                            listed.remove("Rules");
+                            listed.putIfAbsent("Datacenters", listed.nullNode());
+                            return listed;
+                        })
+                        .toList());
     }
 
     /** Reads a policy by ID, or by name if the ID is empty. */
     private static ReadPlan policy(String id, String name) {
-        return read(
-                AclTables.POLICIES.name(),
-                (state, _) -> orNotFound(AclObjects.POLICY.find(state, id, name)));
+        return read(AclTables.POLICIES.name(), (state, _) -> orNotFound(AclObjects.POLICY.find(state, id, name)));
     }
 
     /** Serves {@code /v1/acl/roles}, optionally filtered by {@code policy}. */
     private static ReadPlan roles(ServerRequest request) {
         return read(
                 AclTables.ROLES.name(),
-                (state, _) ->
-                        state.table(AclTables.ROLES).rows().values().stream()
-                                .map(role -> AclObjects.toResponseJson(state, role))
-                                .filter(role ->
-                                        listContains(
-                                                role, "Policies", "ID", request.first("policy")))
-                                .toList());
+                (state, _) -> state.table(AclTables.ROLES).rows().values().stream()
+                        .map(role -> AclObjects.toResponseJson(state, role))
+                        .filter(role -> listContains(role, "Policies", "ID", request.first("policy")))
+                        .toList());
     }
 
     /**
-     * Reads a role by ID, or by name if the ID is empty. An unknown role results in a 404 response
-     * with an empty body.
+     * Reads a role by ID, or by name if the ID is empty. An unknown role results in a 404 response with an empty body.
      */
     private static ReadPlan role(String id, String name) {
-        return read(
-                AclTables.ROLES.name(),
-                (state, _) -> {
-                    AclRole role = AclObjects.ROLE.find(state, id, name);
-                    if (role == null) {
-                        throw ApiException.notFound("");
-                    }
-                    return AclObjects.toResponseJson(state, role);
-                });
+        return read(AclTables.ROLES.name(), (state, _) -> {
+            AclRole role = AclObjects.ROLE.find(state, id, name);
+            if (role == null) {
+                throw ApiException.notFound("");
+            }
+            return AclObjects.toResponseJson(state, role);
+        });
     }
 }

@@ -30,16 +30,16 @@ public final class AclFeature implements Feature {
     private static final Logger log = LoggerFactory.getLogger(AclFeature.class);
 
     /**
-     * The holder of this server's ACL replicator. The replicator is null unless the server is in a
-     * secondary datacenter.
+     * The holder of this server's ACL replicator. The replicator is null unless the server is in a secondary
+     * datacenter.
      */
     private static final class Replication {
         volatile @Nullable AclReplicator replicator;
     }
 
     /**
-     * The period until the next election or restore. The initial management token is created only
-     * at its start, so that an operator can delete the token.
+     * The period until the next election or restore. The initial management token is created only at its start, so that
+     * an operator can delete the token.
      */
     private record Epoch(long term, long restoreIndex) {}
 
@@ -76,19 +76,16 @@ public final class AclFeature implements Feature {
 
     @Override
     public List<EndpointSpec<?>> endpoints() {
-        return List.of(
-                new EndpointSpec<>(
-                        AclEndpoint.ROUTES,
-                        server ->
-                                new AclEndpoint(
-                                        server.requestProposer(),
-                                        server.config().acl(),
-                                        tokenResolver(
-                                                server.config(), server.members(), server.clock()),
-                                        server.config().dataDir(),
-                                        server.consensus(),
-                                        () -> replicator(server),
-                                        server.clock())));
+        return List.of(new EndpointSpec<>(
+                AclEndpoint.ROUTES,
+                server -> new AclEndpoint(
+                        server.requestProposer(),
+                        server.config().acl(),
+                        tokenResolver(server.config(), server.members(), server.clock()),
+                        server.config().dataDir(),
+                        server.consensus(),
+                        () -> replicator(server),
+                        server.clock())));
     }
 
     @Override
@@ -97,23 +94,15 @@ public final class AclFeature implements Feature {
         List<LeaderTask> tasks = new ArrayList<>();
         if (config.enabled()) {
             var initialized = new AtomicReference<>(new Epoch(0, 0));
-            tasks.add(
-                    new LeaderTask(
-                            "tokens",
-                            term -> {
-                                var epoch = new Epoch(term, server.store().restoreIndex());
-                                initialize(
-                                        server,
-                                        epoch.equals(initialized.get())
-                                                ? ""
-                                                : config.initialManagement());
-                                initialized.set(epoch);
-                                return maintainTokens(server);
-                            }));
+            tasks.add(new LeaderTask("tokens", term -> {
+                var epoch = new Epoch(term, server.store().restoreIndex());
+                initialize(server, epoch.equals(initialized.get()) ? "" : config.initialManagement());
+                initialized.set(epoch);
+                return maintainTokens(server);
+            }));
         }
         // Even without ACLs, the binding identifies the installation that owns a node.
-        var binder =
-                new NodeTokenBinder(server.store(), server.internalProposer(), server.members());
+        var binder = new NodeTokenBinder(server.store(), server.internalProposer(), server.members());
         tasks.add(new LeaderTask("nodes", binder::run));
         return tasks;
     }
@@ -128,13 +117,8 @@ public final class AclFeature implements Feature {
 
     /** Starts replicating ACLs from the primary datacenter. */
     public static void startReplication(ServerContext server, PrimaryDatacenter primary) {
-        replication(server).replicator =
-                new AclReplicator(
-                        primary,
-                        server.store(),
-                        server.internalProposer(),
-                        server.consensus()::isReadyLeader,
-                        server.clock());
+        replication(server).replicator = new AclReplicator(
+                primary, server.store(), server.internalProposer(), server.consensus()::isReadyLeader, server.clock());
     }
 
     /** Returns the server's replicator, or null unless this is a secondary datacenter. */
@@ -143,29 +127,22 @@ public final class AclFeature implements Feature {
     }
 
     /**
-     * Creates a resolver for stored tokens and node tokens. Each agent generates its own node token
-     * and announces the token's digest in gossip. If gossip does not authenticate members, the node
-     * tokens of other agents have only the permissions of the anonymous token.
+     * Creates a resolver for stored tokens and node tokens. Each agent generates its own node token and announces the
+     * token's digest in gossip. If gossip does not authenticate members, the node tokens of other agents have only the
+     * permissions of the anonymous token.
      */
-    public static StateTokenResolver tokenResolver(
-            ServerConfig config, MembershipView members, Clock clock) {
+    public static StateTokenResolver tokenResolver(ServerConfig config, MembershipView members, Clock clock) {
         return new StateTokenResolver(
                 config.datacenter(),
                 config.acl().defaultPolicy(),
-                digest ->
-                        members.all().stream()
-                                .filter(peer -> peer.state() != MembershipView.State.LEFT)
-                                .filter(peer ->
-                                        digest.equals(
-                                                peer.metadata()
-                                                        .get(StateTokenResolver.NODE_METADATA_KEY)))
-                                .map(peer ->
-                                        new StateTokenResolver.Claim(
-                                                peer.name(),
-                                                peer.id(),
-                                                config.acl().trustsMembers()
-                                                        || peer.name().equals(config.nodeName())))
-                                .toList(),
+                digest -> members.all().stream()
+                        .filter(peer -> peer.state() != MembershipView.State.LEFT)
+                        .filter(peer -> digest.equals(peer.metadata().get(StateTokenResolver.NODE_METADATA_KEY)))
+                        .map(peer -> new StateTokenResolver.Claim(
+                                peer.name(),
+                                peer.id(),
+                                config.acl().trustsMembers() || peer.name().equals(config.nodeName())))
+                        .toList(),
                 clock);
     }
 
@@ -186,17 +163,15 @@ public final class AclFeature implements Feature {
         if (!managementSecret.isEmpty()
                 && !AclTables.isSecretInUse(before, managementSecret)
                 && !before.table(AclTables.TOKENS).rows().isEmpty()) {
-            log.warn(
-                    "creating the missing token of acl.tokens.initial_management; to revoke it, "
-                            + "remove that setting, restart the servers and delete the token");
+            log.warn("creating the missing token of acl.tokens.initial_management; to revoke it, "
+                    + "remove that setting, restart the servers and delete the token");
         }
-        server.internalProposer()
-                .propose(new AclRequestParser(server.clock()).initialize(managementSecret));
+        server.internalProposer().propose(new AclRequestParser(server.clock()).initialize(managementSecret));
     }
 
     /**
-     * Writes the built-in read-only policy if it is missing or outdated, and deletes expired
-     * tokens. Returns the delay until this task should run again.
+     * Writes the built-in read-only policy if it is missing or outdated, and deletes expired tokens. Returns the delay
+     * until this task should run again.
      */
     private static Duration maintainTokens(ServerContext server) {
         StateStore store = server.store();

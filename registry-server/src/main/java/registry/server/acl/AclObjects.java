@@ -22,14 +22,13 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * Helpers for the fields that tokens, policies and roles share: a content hash, Raft indexes, and
- * links to policies and roles. Stored links contain only the ID, because names can change.
- * Responses contain both the ID and the current name.
+ * Helpers for the fields that tokens, policies and roles share: a content hash, Raft indexes, and links to policies and
+ * roles. Stored links contain only the ID, because names can change. Responses contain both the ID and the current
+ * name.
  */
 @Deterministic
 public final class AclObjects {
-    static final Kind<AclPolicy> POLICY =
-            new Kind<>("Policy", "Policies", AclTables.POLICIES, AclPolicy::name);
+    static final Kind<AclPolicy> POLICY = new Kind<>("Policy", "Policies", AclTables.POLICIES, AclPolicy::name);
     static final Kind<AclRole> ROLE = new Kind<>("Role", "Roles", AclTables.ROLES, AclRole::name);
     private static final List<Kind<?>> KINDS = List.of(ROLE, POLICY);
 
@@ -39,33 +38,25 @@ public final class AclObjects {
      * A type of ACL object that tokens or roles can link to. The two types are policy and role.
      *
      * @param linksField the JSON field that holds links to objects of this type
-     * @param table the table that stores objects of this type; its first secondary index must be
-     *     keyed by name
+     * @param table the table that stores objects of this type; its first secondary index must be keyed by name
      */
     record Kind<R>(String title, String linksField, TableDef<R> table, Function<R, String> name) {
         String lowercaseTitle() {
             return title.toLowerCase(Locale.ROOT);
         }
 
-        /**
-         * Looks up an object by ID, or by name if {@code id} is empty. Returns null if there is no
-         * such object.
-         */
-        @Nullable R find(StateView state, String id, String objectName) {
+        /** Looks up an object by ID, or by name if {@code id} is empty. Returns null if there is no such object. */
+        @Nullable
+        R find(StateView state, String id, String objectName) {
             return id.isEmpty()
-                    ? state
-                            .table(table)
-                            .group(table.secondaryIndexes().getFirst(), objectName)
-                            .values()
-                            .stream()
+                    ? state.table(table).group(table.secondaryIndexes().getFirst(), objectName).values().stream()
                             .findFirst()
                             .orElse(null)
                     : state.get(table, id);
         }
 
         /**
-         * Converts links that specify an ID or a name into links that contain only the ID, and
-         * removes duplicates.
+         * Converts links that specify an ID or a name into links that contain only the ID, and removes duplicates.
          *
          * @throws ApiException if a linked object does not exist
          */
@@ -82,9 +73,7 @@ public final class AclObjects {
             if (object == null) {
                 throw ApiException.rejected(
                         "No such ACL %s with %s \"%s\"",
-                        lowercaseTitle(),
-                        id.isEmpty() ? "name" : "ID",
-                        id.isEmpty() ? objectName : id);
+                        lowercaseTitle(), id.isEmpty() ? "name" : "ID", id.isEmpty() ? objectName : id);
             }
             return table.key().apply(object);
         }
@@ -96,26 +85,21 @@ public final class AclObjects {
     }
 
     /**
-     * Returns the object with its content hash and Raft indexes set for storage. If the object
-     * already has a CreateIndex, as an imported object does, that index is kept.
+     * Returns the object with its content hash and Raft indexes set for storage. If the object already has a
+     * CreateIndex, as an imported object does, that index is kept.
      *
      * @param before the stored object that is being replaced, or null if there is none
      */
     static <R extends AclObject<R>> R prepareForStorage(Tx tx, R object, @Nullable R before) {
-        long created =
-                object.createIndex() == 0 && before != null
-                        ? before.createIndex()
-                        : object.createIndex();
+        long created = object.createIndex() == 0 && before != null ? before.createIndex() : object.createIndex();
         byte[] hash = Sha256.newDigest().digest(Json.write(object.withHashAndIndexes("", 0, 0)));
         return object.withHashAndIndexes(
-                Base64.getEncoder().encodeToString(hash),
-                created == 0 ? tx.index() : created,
-                tx.index());
+                Base64.getEncoder().encodeToString(hash), created == 0 ? tx.index() : created, tx.index());
     }
 
     /**
-     * Returns the object with its CreateIndex cleared. This prevents an ordinary API request or a
-     * replicated object from setting the index.
+     * Returns the object with its CreateIndex cleared. This prevents an ordinary API request or a replicated object
+     * from setting the index.
      */
     static <R extends AclObject<R>> R withoutIndex(R object) {
         return object.withHashAndIndexes(object.hash(), 0, object.modifyIndex());
@@ -140,8 +124,8 @@ public final class AclObjects {
     }
 
     /**
-     * Returns the JSON of an object for a response. Adds the current name to each link and omits
-     * links to deleted objects.
+     * Returns the JSON of an object for a response. Adds the current name to each link and omits links to deleted
+     * objects.
      */
     public static ObjectNode toResponseJson(StateView state, Object object) {
         ObjectNode json = Json.mapper().valueToTree(object);

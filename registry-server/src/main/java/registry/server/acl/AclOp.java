@@ -20,13 +20,13 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * A command that changes tokens, policies, roles or node token bindings. Commands that return an
- * object return it as JSON.
+ * A command that changes tokens, policies, roles or node token bindings. Commands that return an object return it as
+ * JSON.
  */
 public sealed interface AclOp<T> extends Op<T> {
     /**
-     * A command that creates the global-management policy, the anonymous token and the configured
-     * management token, if they are missing.
+     * A command that creates the global-management policy, the anonymous token and the configured management token, if
+     * they are missing.
      *
      * @param created the creation time of the anonymous token
      * @param management the initial management token, or null if none is configured
@@ -57,8 +57,8 @@ public sealed interface AclOp<T> extends Op<T> {
     /**
      * A command that creates the first management token and returns it.
      *
-     * @param reset the index in the bootstrap reset file, or 0 if there is no such file. A nonzero
-     *     value must equal the {@linkplain AclTables#BOOTSTRAP reset index}.
+     * @param reset the index in the bootstrap reset file, or 0 if there is no such file. A nonzero value must equal the
+     *     {@linkplain AclTables#BOOTSTRAP reset index}.
      */
     record Bootstrap(AclToken token, long reset) implements AclOp<String> {
         /** Throws an {@link ApiException} if the state does not allow this bootstrap. */
@@ -66,8 +66,7 @@ public sealed interface AclOp<T> extends Op<T> {
             long last = state.index(AclTables.BOOTSTRAP);
             if (reset != 0 && reset != last) {
                 throw ApiException.rejected(
-                        "Invalid bootstrap reset index (specified %d, reset index: %d)",
-                        reset, last);
+                        "Invalid bootstrap reset index (specified %d, reset index: %d)", reset, last);
             }
             if (last != 0 && reset == 0) {
                 throw new ApiException(
@@ -110,10 +109,7 @@ public sealed interface AclOp<T> extends Op<T> {
         }
     }
 
-    /**
-     * A command that updates the description, roles and other grants of a token. It returns the
-     * updated token.
-     */
+    /** A command that updates the description, roles and other grants of a token. It returns the updated token. */
     record UpdateToken(AclToken token) implements AclOp<String> {
         @Override
         public String apply(Tx tx) {
@@ -128,19 +124,16 @@ public sealed interface AclOp<T> extends Op<T> {
             if (token.local() != old.local()) {
                 throw ApiException.rejected("cannot toggle local mode of " + old.accessorId());
             }
-            if (!token.expirationTime().isEmpty()
-                    && !token.expirationTime().equals(old.expirationTime())) {
+            if (!token.expirationTime().isEmpty() && !token.expirationTime().equals(old.expirationTime())) {
                 throw ApiException.rejected("Cannot change expiration time of " + old.accessorId());
             }
-            AclToken changed =
-                    token.with(t -> {
-                        t.secretId = old.secretId();
-                        t.expirationTime = old.expirationTime();
-                        t.createTime = old.createTime();
-                        t.authMethod = old.authMethod();
-                    });
-            return toJson(
-                    tx, AclTables.put(tx, AclObjects.resolveLinks(tx, changed), before.deadline()));
+            AclToken changed = token.with(t -> {
+                t.secretId = old.secretId();
+                t.expirationTime = old.expirationTime();
+                t.createTime = old.createTime();
+                t.authMethod = old.authMethod();
+            });
+            return toJson(tx, AclTables.put(tx, AclObjects.resolveLinks(tx, changed), before.deadline()));
         }
     }
 
@@ -154,8 +147,8 @@ public sealed interface AclOp<T> extends Op<T> {
     }
 
     /**
-     * A command that records which node token may act for a node; see {@code NodeTokenBinder}. It
-     * does nothing if the node is already bound to a token.
+     * A command that records which node token may act for a node; see {@code NodeTokenBinder}. It does nothing if the
+     * node is already bound to a token.
      */
     record BindNode(NodeToken token) implements AclOp<Boolean> {
         @Override
@@ -168,8 +161,7 @@ public sealed interface AclOp<T> extends Op<T> {
     }
 
     /**
-     * A command that creates a policy or replaces the policy with the same ID. Its result is the
-     * stored policy as JSON.
+     * A command that creates a policy or replaces the policy with the same ID. Its result is the stored policy as JSON.
      */
     record PutPolicy(AclPolicy policy, boolean create) implements AclOp<String> {
         @Override
@@ -197,8 +189,8 @@ public sealed interface AclOp<T> extends Op<T> {
     }
 
     /**
-     * A command that stores a role and returns the stored role as JSON. It replaces any role with
-     * the same ID. If {@code create} is false, the role must already exist.
+     * A command that stores a role and returns the stored role as JSON. It replaces any role with the same ID. If
+     * {@code create} is false, the role must already exist.
      */
     record PutRole(AclRole role, boolean create) implements AclOp<String> {
         @Override
@@ -217,19 +209,15 @@ public sealed interface AclOp<T> extends Op<T> {
     }
 
     /**
-     * A command that stores replicas of the primary datacenter's objects and deletes obsolete
-     * replicas. It does not check whether the policies and roles that the objects link to exist.
+     * A command that stores replicas of the primary datacenter's objects and deletes obsolete replicas. It does not
+     * check whether the policies and roles that the objects link to exist.
      *
      * @param cluster the identity of the source cluster; see {@link AclReplicationPayload#cluster}
-     * @param gone the {@link ReplicatedAclTable#REPLICAS} keys of the replicas to delete. A replica
-     *     that has been modified in this datacenter counts as local and is kept.
+     * @param gone the {@link ReplicatedAclTable#REPLICAS} keys of the replicas to delete. A replica that has been
+     *     modified in this datacenter counts as local and is kept.
      */
     record Copy(
-            String cluster,
-            List<AclPolicy> policies,
-            List<AclRole> roles,
-            List<CreateToken> tokens,
-            List<String> gone)
+            String cluster, List<AclPolicy> policies, List<AclRole> roles, List<CreateToken> tokens, List<String> gone)
             implements AclOp<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
@@ -237,27 +225,23 @@ public sealed interface AclOp<T> extends Op<T> {
             gone.forEach(key -> ReplicatedAclTable.remove(tx, key));
             for (AclPolicy each : policies) {
                 AclTables.put(tx, AclTables.POLICIES, each);
-                ReplicatedAclTable.recordReplica(
-                        tx, AclTables.POLICIES, each.id(), each.hash(), cluster);
+                ReplicatedAclTable.recordReplica(tx, AclTables.POLICIES, each.id(), each.hash(), cluster);
             }
             for (AclRole each : roles) {
                 AclTables.put(tx, AclTables.ROLES, each);
-                ReplicatedAclTable.recordReplica(
-                        tx, AclTables.ROLES, each.id(), each.hash(), cluster);
+                ReplicatedAclTable.recordReplica(tx, AclTables.ROLES, each.id(), each.hash(), cluster);
             }
             for (CreateToken each : tokens) {
                 AclToken token = each.token();
                 AclTables.put(tx, token, each.deadline(tx));
-                ReplicatedAclTable.recordReplica(
-                        tx, AclTables.TOKENS, AclTables.key(token), token.hash(), cluster);
+                ReplicatedAclTable.recordReplica(tx, AclTables.TOKENS, AclTables.key(token), token.hash(), cluster);
             }
             AclTables.bumpIndexes(tx, AclTables.TOKENS, AclTables.POLICIES, AclTables.ROLES);
             return true;
         }
     }
 
-    private static <R extends AclObject<R>> String put(
-            Tx tx, Kind<R> kind, R object, boolean create) {
+    private static <R extends AclObject<R>> String put(Tx tx, Kind<R> kind, R object, boolean create) {
         String id = kind.table().key().apply(object);
         String name = kind.name().apply(object);
         R before = tx.get(kind.table(), id);
@@ -266,8 +250,7 @@ public sealed interface AclOp<T> extends Op<T> {
         }
         R sameName = kind.find(tx, "", name);
         if (sameName != null && !kind.table().key().apply(sameName).equals(id)) {
-            throw ApiException.rejected(
-                    "Invalid %1$s: A %1$s with Name \"%2$s\" already exists", kind.title(), name);
+            throw ApiException.rejected("Invalid %1$s: A %1$s with Name \"%2$s\" already exists", kind.title(), name);
         }
         R stored = AclTables.put(tx, kind.table(), object);
         if (before != null && !kind.name().apply(before).equals(name)) {
@@ -281,8 +264,8 @@ public sealed interface AclOp<T> extends Op<T> {
     /**
      * Deletes an object if it exists.
      *
-     * @param linkingTables the tables whose rows may link to the object. Their Raft indexes are
-     *     advanced along with that of the object's table.
+     * @param linkingTables the tables whose rows may link to the object. Their Raft indexes are advanced along with
+     *     that of the object's table.
      */
     private static boolean delete(Tx tx, TableDef<?> def, String id, TableDef<?>... linkingTables) {
         if (tx.get(def, id) != null) {

@@ -25,10 +25,9 @@ import registry.server.rpc.TokenResolver;
 import registry.server.state.StateStore;
 
 /**
- * The component that replicates tokens, policies and roles from the primary datacenter, and
- * forwards ACL writes to that datacenter. Replication runs only while this server is the leader.
- * Tokens are always resolved locally, so they keep working while the primary datacenter is
- * unreachable.
+ * The component that replicates tokens, policies and roles from the primary datacenter, and forwards ACL writes to that
+ * datacenter. Replication runs only while this server is the leader. Tokens are always resolved locally, so they keep
+ * working while the primary datacenter is unreachable.
  *
  * <p>This class is thread-safe.
  */
@@ -36,23 +35,17 @@ public final class AclReplicator implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(AclReplicator.class);
 
     /**
-     * The wait time of the blocking query to the primary datacenter. While no ACLs change, the
-     * reported replication lag grows to about this value.
+     * The wait time of the blocking query to the primary datacenter. While no ACLs change, the reported replication lag
+     * grows to about this value.
      */
     private static final Duration QUERY_WAIT_TIME = Duration.ofSeconds(15);
 
     private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
-    /**
-     * How long replication must fail before the health summary reports a problem. The delay hides
-     * brief outages.
-     */
+    /** How long replication must fail before the health summary reports a problem. The delay hides brief outages. */
     private static final Duration FAILURE_REPORT_DELAY = Duration.ofMinutes(1);
 
-    /**
-     * How long a write that was forwarded to the primary datacenter waits for its result to be
-     * replicated back.
-     */
+    /** How long a write that was forwarded to the primary datacenter waits for its result to be replicated back. */
     private static final long REPLICATION_WAIT_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final PrimaryDatacenter primary;
@@ -91,8 +84,8 @@ public final class AclReplicator implements AutoCloseable {
     private String acceptedCluster = "";
 
     /**
-     * The local ACL index at the last full comparison with the primary datacenter, or -1 to force a
-     * new comparison. Confined to {@link #loop}.
+     * The local ACL index at the last full comparison with the primary datacenter, or -1 to force a new comparison.
+     * Confined to {@link #loop}.
      */
     private long lastComparedIndex = -1;
 
@@ -100,11 +93,7 @@ public final class AclReplicator implements AutoCloseable {
     private String lastComparedDigest = "";
 
     public AclReplicator(
-            PrimaryDatacenter primary,
-            StateStore store,
-            Proposer proposer,
-            BooleanSupplier isLeader,
-            Clock clock) {
+            PrimaryDatacenter primary, StateStore store, Proposer proposer, BooleanSupplier isLeader, Clock clock) {
         this.primary = primary;
         this.store = store;
         this.proposer = proposer;
@@ -128,10 +117,9 @@ public final class AclReplicator implements AutoCloseable {
                 throw new InterruptedException();
             }
             if (e instanceof ApiException failure) {
-                String prefix =
-                        failure.kind() == ApiException.Kind.FORBIDDEN
-                                ? "the primary datacenter rejected the token in acl.tokens.replication: "
-                                : "";
+                String prefix = failure.kind() == ApiException.Kind.FORBIDDEN
+                        ? "the primary datacenter rejected the token in acl.tokens.replication: "
+                        : "";
                 recordFailure(prefix + failure.text());
                 return RETRY_DELAY;
             }
@@ -153,9 +141,8 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     /**
-     * Runs one replication round, which fetches the primary's ACLs and applies the differences. If
-     * a full comparison is due, the ACLs are fetched immediately. Otherwise, this method blocks
-     * until they change or the query times out.
+     * Runs one replication round, which fetches the primary's ACLs and applies the differences. If a full comparison is
+     * due, the ACLs are fetched immediately. Otherwise, this method blocks until they change or the query times out.
      */
     void replicateOnce() throws InterruptedException {
         if (primary.secret().get().isEmpty()) {
@@ -166,10 +153,9 @@ public final class AclReplicator implements AutoCloseable {
         boolean unchanged = lastComparedIndex == store.current().index(TokenResolver.SCOPE);
         long knownIndex = unchanged ? status().replicatedIndex() : 0;
         var params = Map.of("known", List.of(unchanged ? lastComparedDigest : ""));
-        ServerRequest request =
-                ServerRequest.of(AclEndpoint.REPLICATION_SOURCE, "", params)
-                        .withToken(primary.secret().get())
-                        .waiting(knownIndex, QUERY_WAIT_TIME);
+        ServerRequest request = ServerRequest.of(AclEndpoint.REPLICATION_SOURCE, "", params)
+                .withToken(primary.secret().get())
+                .waiting(knownIndex, QUERY_WAIT_TIME);
         ApiResponse reply = primary.servers().call(request);
         AclReplicationPayload remote = Json.read(reply.body(), AclReplicationPayload.class);
         requireSameCluster(remote.cluster());
@@ -179,20 +165,18 @@ public final class AclReplicator implements AutoCloseable {
 
     private synchronized void requireSameCluster(String cluster) {
         observedCluster = cluster;
-        if (!acceptedCluster.equals(cluster)
-                && ReplicatedAclTable.isDifferentCluster(store.current(), cluster)) {
-            throw ApiException.rejected(
-                    ("replication is paused because primary datacenter %s was recreated "
-                                    + "without its ACLs. Restore a snapshot there. Alternatively, to replace "
-                                    + "the replicated ACLs with the primary datacenter's current ACLs, run: "
-                                    + "registry acl replication -accept")
-                            .formatted(primary.name()));
+        if (!acceptedCluster.equals(cluster) && ReplicatedAclTable.isDifferentCluster(store.current(), cluster)) {
+            throw ApiException.rejected(("replication is paused because primary datacenter %s was recreated "
+                            + "without its ACLs. Restore a snapshot there. Alternatively, to replace "
+                            + "the replicated ACLs with the primary datacenter's current ACLs, run: "
+                            + "registry acl replication -accept")
+                    .formatted(primary.name()));
         }
     }
 
     /**
-     * Proposes commands until the local replicas match the primary datacenter's objects. Returns a
-     * description of each object that was skipped because of a conflict.
+     * Proposes commands until the local replicas match the primary datacenter's objects. Returns a description of each
+     * object that was skipped because of a conflict.
      */
     private List<String> apply(AclReplicationPayload remote) {
         while (true) {
@@ -210,18 +194,13 @@ public final class AclReplicator implements AutoCloseable {
 
     private synchronized void recordSuccess(long replicatedIndex, List<String> newConflicts) {
         if (!lastLoggedError.isEmpty() || lastSuccess.equals(AclReplication.NEVER)) {
-            log.info(
-                    "ACL replication is up to date: primary_datacenter={} index={}",
-                    primary.name(),
-                    replicatedIndex);
+            log.info("ACL replication is up to date: primary_datacenter={} index={}", primary.name(), replicatedIndex);
         }
         if (!newConflicts.equals(conflicts)) {
-            newConflicts.forEach(each ->
-                    log.warn(
-                            "skipped ACL object during replication: primary_datacenter={} "
-                                    + "reason=\"{}\"",
-                            primary.name(),
-                            each));
+            newConflicts.forEach(each -> log.warn(
+                    "skipped ACL object during replication: primary_datacenter={} " + "reason=\"{}\"",
+                    primary.name(),
+                    each));
         }
         error = "";
         lastLoggedError = "";
@@ -236,10 +215,7 @@ public final class AclReplicator implements AutoCloseable {
         // at startup, before the primary has been discovered.
         if (message.equals(error) && !message.equals(lastLoggedError)) {
             lastLoggedError = message;
-            log.warn(
-                    "failed to replicate ACLs: primary_datacenter={} error=\"{}\"",
-                    primary.name(),
-                    message);
+            log.warn("failed to replicate ACLs: primary_datacenter={} error=\"{}\"", primary.name(), message);
         }
         lastComparedIndex = -1;
         error = message;
@@ -247,8 +223,8 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     /**
-     * Returns the time of the last successful round. If no round has succeeded since this server
-     * became the leader, returns the time at which it became the leader.
+     * Returns the time of the last successful round. If no round has succeeded since this server became the leader,
+     * returns the time at which it became the leader.
      */
     @GuardedBy("this")
     private Instant lagStart() {
@@ -277,35 +253,31 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     /**
-     * Returns a problem for the health summary if this server is the leader, the last round has
-     * failed, and the replication lag is at least a minute. Otherwise returns an empty list.
+     * Returns a problem for the health summary if this server is the leader, the last round has failed, and the
+     * replication lag is at least a minute. Otherwise returns an empty list.
      */
     public synchronized List<Problem> findings() {
-        if (error.isEmpty()
-                || !checkLeading()
-                || lagStart().isAfter(clock.now().minus(FAILURE_REPORT_DELAY))) {
+        if (error.isEmpty() || !checkLeading() || lagStart().isAfter(clock.now().minus(FAILURE_REPORT_DELAY))) {
             return List.of();
         }
         String title = "Failed to replicate ACLs from datacenter " + primary.name();
-        return List.of(
-                Problem.of(Kind.ACL_REPLICATION, State.DEGRADED, "", title, error)
-                        .withSince(lagStart()));
+        return List.of(Problem.of(Kind.ACL_REPLICATION, State.DEGRADED, "", title, error)
+                .withSince(lagStart()));
     }
 
     /**
-     * Allows replication from the cluster that most recently responded as the primary datacenter,
-     * even if the existing replicas came from another cluster.
+     * Allows replication from the cluster that most recently responded as the primary datacenter, even if the existing
+     * replicas came from another cluster.
      */
     synchronized void acceptPrimary() {
         acceptedCluster = observedCluster;
     }
 
     /**
-     * Forwards a write to the primary datacenter with the caller's token. If the response has a
-     * {@code ModifyIndex}, waits up to two seconds for the write to be replicated.
+     * Forwards a write to the primary datacenter with the caller's token. If the response has a {@code ModifyIndex},
+     * waits up to two seconds for the write to be replicated.
      *
-     * @throws ApiException the primary's error, or {@code UNREACHABLE} if the primary is
-     *     unreachable or has no leader
+     * @throws ApiException the primary's error, or {@code UNREACHABLE} if the primary is unreachable or has no leader
      */
     public ApiResponse forwardToPrimary(ServerRequest write) throws InterruptedException {
         try {
@@ -315,11 +287,11 @@ public final class AclReplicator implements AutoCloseable {
         } catch (ApiException e) {
             throw switch (e.kind()) {
                 case NO_LEADER, UNREACHABLE ->
-                        new ApiException(
-                                ApiException.Kind.UNREACHABLE,
-                                "failed to forward ACL write to primary datacenter %s: %s"
-                                        .formatted(primary.name(), e.text()),
-                                e);
+                    new ApiException(
+                            ApiException.Kind.UNREACHABLE,
+                            "failed to forward ACL write to primary datacenter %s: %s"
+                                    .formatted(primary.name(), e.text()),
+                            e);
                 default -> e;
             };
         }

@@ -32,24 +32,18 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * The parser of requests that create, update or delete tokens, policies and roles. Parsing has two
- * steps, so that the endpoint can check permissions in between. First, a parser method decodes the
- * request and returns a supplier. Second, the supplier validates the request and builds the
- * command. The validation rules follow Consul 1.9.8.
+ * The parser of requests that create, update or delete tokens, policies and roles. Parsing has two steps, so that the
+ * endpoint can check permissions in between. First, a parser method decodes the request and returns a supplier. Second,
+ * the supplier validates the request and builds the command. The validation rules follow Consul 1.9.8.
  */
 public final class AclRequestParser {
     private static final String RESERVED_ID_PREFIX = "00000000-0000-0000-0000-0000000000";
     private static final Duration MIN_TOKEN_TTL = Duration.ofMinutes(1);
     private static final Duration MAX_TOKEN_TTL = Duration.ofHours(24);
     private static final Map<String, String> BUILTIN =
-            Map.of(
-                    AclTables.MANAGEMENT,
-                    "global-management",
-                    AclTables.READ_ONLY.id(),
-                    AclTables.READ_ONLY.name());
+            Map.of(AclTables.MANAGEMENT, "global-management", AclTables.READ_ONLY.id(), AclTables.READ_ONLY.name());
 
-    private static final Pattern POLICY_NAME =
-            Pattern.compile("(?=.{1,128}$)[A-Za-z0-9\\-_]+/?[A-Za-z0-9\\-_]*");
+    private static final Pattern POLICY_NAME = Pattern.compile("(?=.{1,128}$)[A-Za-z0-9\\-_]+/?[A-Za-z0-9\\-_]*");
     private static final Pattern ROLE_NAME = Pattern.compile("[A-Za-z0-9\\-_]{1,256}");
 
     private final Clock clock;
@@ -58,13 +52,11 @@ public final class AclRequestParser {
         this.clock = clock;
     }
 
-    private static <T> T body(
-            ServerRequest request, String kind, Function<RequestBodyDecoder, T> reader) {
+    private static <T> T body(ServerRequest request, String kind, Function<RequestBodyDecoder, T> reader) {
         try {
             return RequestBodyDecoder.readOptional(request.body(), reader);
         } catch (ApiException e) {
-            throw RequestBodyDecoder.withErrorPrefix(
-                    "Bad request: " + kind + " decoding failed: ", e);
+            throw RequestBodyDecoder.withErrorPrefix("Bad request: " + kind + " decoding failed: ", e);
         }
     }
 
@@ -73,8 +65,7 @@ public final class AclRequestParser {
         if (!bodyId.isEmpty() && !bodyId.equalsIgnoreCase(request.name())) {
             throw ApiException.badRequest(
                     request.name().isEmpty()
-                            ? "Bad request: Cannot specify the ID when creating a new "
-                                    + kind.toLowerCase(Locale.ROOT)
+                            ? "Bad request: Cannot specify the ID when creating a new " + kind.toLowerCase(Locale.ROOT)
                             : "Bad request: " + kind + " ID in URL and payload do not match");
         }
     }
@@ -88,8 +79,8 @@ public final class AclRequestParser {
     }
 
     /**
-     * Returns the command that creates the global-management policy, the anonymous token and the
-     * initial management token.
+     * Returns the command that creates the global-management policy, the anonymous token and the initial management
+     * token.
      *
      * @param secret the secret of the initial management token, or empty if none is configured
      */
@@ -102,8 +93,7 @@ public final class AclRequestParser {
     /**
      * Returns the command that bootstraps ACLs by creating a management token.
      *
-     * @param resetFile the file that an operator can create on the leader to allow another
-     *     bootstrap
+     * @param resetFile the file that an operator can create on the leader to allow another bootstrap
      */
     AclOp.Bootstrap bootstrap(ServerRequest request, Path resetFile) {
         String requestedSecret = body(request, "Bootstrap", body -> body.text("BootstrapSecret"));
@@ -130,20 +120,16 @@ public final class AclRequestParser {
     private record TokenRequest(AclToken token, Duration lifetime, String authMethod) {}
 
     private static TokenRequest token(ServerRequest request) {
-        return body(
-                request,
-                "Token",
-                body -> {
-                    Duration lifetime = body.optional("ExpirationTTL", Duration.class);
-                    if (!body.text("Rules").isEmpty()) {
-                        throw ApiException.rejected("Rules cannot be specified for this token");
-                    }
-                    String authMethod = body.text("AuthMethod");
-                    AclToken token = AclObjects.withoutIndex(body.record(AclToken.class));
-                    body.ignore("ID", "Legacy");
-                    return new TokenRequest(
-                            token, requireNonNullElse(lifetime, Duration.ZERO), authMethod);
-                });
+        return body(request, "Token", body -> {
+            Duration lifetime = body.optional("ExpirationTTL", Duration.class);
+            if (!body.text("Rules").isEmpty()) {
+                throw ApiException.rejected("Rules cannot be specified for this token");
+            }
+            String authMethod = body.text("AuthMethod");
+            AclToken token = AclObjects.withoutIndex(body.record(AclToken.class));
+            body.ignore("ID", "Legacy");
+            return new TokenRequest(token, requireNonNullElse(lifetime, Duration.ZERO), authMethod);
+        });
     }
 
     Supplier<AclOp<?>> createToken(State state, ServerRequest request) {
@@ -167,8 +153,7 @@ public final class AclRequestParser {
         return () -> {
             AclToken current = requireToken(state, request);
             String id = current.accessorId();
-            if (!parsed.authMethod().isEmpty()
-                    && !parsed.authMethod().equals(current.authMethod())) {
+            if (!parsed.authMethod().isEmpty() && !parsed.authMethod().equals(current.authMethod())) {
                 throw ApiException.rejected("Cannot change AuthMethod of " + id);
             }
             PolicyTemplates.check(token.grants());
@@ -182,8 +167,8 @@ public final class AclRequestParser {
     }
 
     /**
-     * Returns the token whose AccessorID is in the request path, or throws if there is none. Links
-     * to deleted policies and roles are removed from the result.
+     * Returns the token whose AccessorID is in the request path, or throws if there is none. Links to deleted policies
+     * and roles are removed from the result.
      */
     private static AclToken requireToken(State state, ServerRequest request) {
         AclToken token = AclTables.token(state, Keys.fold(request.name()));
@@ -200,34 +185,28 @@ public final class AclRequestParser {
                 throw ApiException.rejected("Accessor ID is missing or an invalid UUID");
             }
             if (accessorId.equals(Authorizer.ANONYMOUS)) {
-                throw ApiException.rejected(
-                        "Delete operation not permitted on the anonymous token");
+                throw ApiException.rejected("Delete operation not permitted on the anonymous token");
             }
             AclToken callerToken = AclTables.bySecret(state, request.token());
             if (callerToken != null && AclTables.key(callerToken).equals(accessorId)) {
-                throw ApiException.rejected(
-                        "Deletion of the request's authorization token is not permitted");
+                throw ApiException.rejected("Deletion of the request's authorization token is not permitted");
             }
             return new AclOp.DeleteTokens(List.of(accessorId));
         };
     }
 
-    /**
-     * Returns the command that creates a token with the same grants and expiration time as {@code
-     * source}.
-     */
+    /** Returns the command that creates a token with the same grants and expiration time as {@code source}. */
     private AclOp<?> copy(AclToken source, String description) {
         if (!source.authMethod().isEmpty()) {
             throw ApiException.rejected("Cannot clone a token created from an auth method");
         }
-        AclToken token =
-                AclToken.of(t -> {
-                    t.description = description.isEmpty() ? source.description() : description;
-                    t.roles = source.roles();
-                    t.grants = source.grants();
-                    t.local = source.local();
-                    t.expirationTime = source.expirationTime();
-                });
+        AclToken token = AclToken.of(t -> {
+            t.description = description.isEmpty() ? source.description() : description;
+            t.roles = source.roles();
+            t.grants = source.grants();
+            t.local = source.local();
+            t.expirationTime = source.expirationTime();
+        });
         return create(token, lifetime(token, Duration.ZERO));
     }
 
@@ -239,19 +218,14 @@ public final class AclRequestParser {
     private AclOp<?> create(AclToken requested, @Nullable Duration lifetime) {
         PolicyTemplates.check(requested.grants());
         if (!requested.accessorId().isEmpty()) {
-            Keys.requireUuid(
-                    requested.accessorId(),
-                    "Failed acl token lookup by accessor: failed acl token lookup");
+            Keys.requireUuid(requested.accessorId(), "Failed acl token lookup by accessor: failed acl token lookup");
         }
         String accessorId = newId(requested.accessorId(), "AccessorID");
         String secretId = newId(requested.secretId(), "SecretID");
         Instant now = clock.now();
-        String expires =
-                lifetime == null
-                        ? ""
-                        : requested.expirationTime().isEmpty()
-                                ? now.plus(lifetime).toString()
-                                : requested.expirationTime();
+        String expires = lifetime == null
+                ? ""
+                : requested.expirationTime().isEmpty() ? now.plus(lifetime).toString() : requested.expirationTime();
         return new AclOp.CreateToken(
                 requested.with(t -> {
                     t.accessorId = accessorId;
@@ -268,15 +242,13 @@ public final class AclRequestParser {
             return ttl.isZero() ? null : ttl;
         }
         if (!ttl.isZero()) {
-            throw ApiException.rejected(
-                    "Token Expiration TTL and Expiration Time cannot both be set");
+            throw ApiException.rejected("Token Expiration TTL and Expiration Time cannot both be set");
         }
         try {
             return Duration.between(clock.now(), Instant.parse(token.expirationTime()));
         } catch (DateTimeParseException e) {
             throw ApiException.badRequest(
-                    "Bad request: Token decoding failed: ExpirationTime \"%s\" is not an "
-                            + "RFC 3339 timestamp",
+                    "Bad request: Token decoding failed: ExpirationTime \"%s\" is not an " + "RFC 3339 timestamp",
                     token.expirationTime());
         }
     }
@@ -302,8 +274,7 @@ public final class AclRequestParser {
         }
         if (requested.startsWith(RESERVED_ID_PREFIX)) {
             throw ApiException.rejected(
-                    "Invalid Token: %s: UUIDs with the prefix \"%s\" are reserved",
-                    field, RESERVED_ID_PREFIX);
+                    "Invalid Token: %s: UUIDs with the prefix \"%s\" are reserved", field, RESERVED_ID_PREFIX);
         }
         return requested;
     }
@@ -315,9 +286,8 @@ public final class AclRequestParser {
             if (request.name().equals(AclTables.READ_ONLY.id())
                     && !(policy.rules().equals(AclTables.READ_ONLY.rules())
                             && policy.datacenters().isEmpty())) {
-                throw ApiException.rejected(
-                        "Changing the Rules or Datacenters of the builtin/global-read-only "
-                                + "policy is not permitted");
+                throw ApiException.rejected("Changing the Rules or Datacenters of the builtin/global-read-only "
+                        + "policy is not permitted");
             }
             requireName(POLICY_NAME, "Policy", policy.name());
             // An imported policy can have rules that the API rejects. They may stay unchanged.
@@ -335,8 +305,7 @@ public final class AclRequestParser {
         return () -> {
             String builtin = BUILTIN.get(request.name());
             if (builtin != null) {
-                throw ApiException.rejected(
-                        "Delete operation not permitted on the builtin %s policy", builtin);
+                throw ApiException.rejected("Delete operation not permitted on the builtin %s policy", builtin);
             }
             return new AclOp.DeletePolicy(request.name());
         };
@@ -369,8 +338,7 @@ public final class AclRequestParser {
         }
         if (!pattern.matcher(name).matches()) {
             throw ApiException.rejected(
-                    "Invalid %s: invalid Name. Only alphanumeric characters, '-' and '_' are allowed",
-                    kind);
+                    "Invalid %s: invalid Name. Only alphanumeric characters, '-' and '_' are allowed", kind);
         }
     }
 }

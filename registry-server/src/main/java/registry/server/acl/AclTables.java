@@ -23,8 +23,8 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * The tables of tokens, policies, roles and node token bindings. For blocking queries, the token,
- * policy and role tables each store a Raft index under the table's name.
+ * The tables of tokens, policies, roles and node token bindings. For blocking queries, the token, policy and role
+ * tables each store a Raft index under the table's name.
  */
 @Deterministic
 public final class AclTables {
@@ -32,72 +32,51 @@ public final class AclTables {
     public static final String MANAGEMENT = "00000000-0000-0000-0000-000000000001";
 
     /**
-     * The built-in policy that grants read access to everything except the keyring, because the
-     * gossip key can be enough to join as a server. It has no deny rule for the keyring, which
-     * would override the token's other policies.
+     * The built-in policy that grants read access to everything except the keyring, because the gossip key can be
+     * enough to join as a server. It has no deny rule for the keyring, which would override the token's other policies.
      *
-     * <p>These rules apply even if the stored policy has others, as it does after an import from
-     * Consul until the leader has updated it.
+     * <p>These rules apply even if the stored policy has others, as it does after an import from Consul until the
+     * leader has updated it.
      */
-    public static final AclPolicy READ_ONLY =
-            AclPolicy.of(
-                    "00000000-0000-0000-0000-000000000002",
-                    "builtin/global-read-only",
-                    "Builtin Policy that grants read-only access to everything except the keyring",
-                    formatRules(
-                            Rule.everywhere(AccessLevel.READ).stream()
-                                    .filter(rule -> rule.resource() != Resource.KEYRING)
-                                    .toList()));
+    public static final AclPolicy READ_ONLY = AclPolicy.of(
+            "00000000-0000-0000-0000-000000000002",
+            "builtin/global-read-only",
+            "Builtin Policy that grants read-only access to everything except the keyring",
+            formatRules(Rule.everywhere(AccessLevel.READ).stream()
+                    .filter(rule -> rule.resource() != Resource.KEYRING)
+                    .toList()));
 
     /**
-     * The key of the reset index, which is 0 until {@link #markBootstrapped}. The key contains no
-     * slash, so it survives the restore of a snapshot that lacks it.
+     * The key of the reset index, which is 0 until {@link #markBootstrapped}. The key contains no slash, so it survives
+     * the restore of a snapshot that lacks it.
      */
     static final String BOOTSTRAP = "acl-bootstrap";
 
     private static final TableDef.SecondaryIndex<StoredToken> BY_SECRET =
             new TableDef.SecondaryIndex<>(row -> digest(row.token().secretId()));
 
-    private static final TableDef.SecondaryIndex<StoredToken> BY_AUTH_METHOD =
-            new TableDef.SecondaryIndex<>(row ->
-                    row.token().authMethod().isEmpty()
-                            ? null
-                            : Keys.fold(row.token().authMethod()));
+    private static final TableDef.SecondaryIndex<StoredToken> BY_AUTH_METHOD = new TableDef.SecondaryIndex<>(row ->
+            row.token().authMethod().isEmpty() ? null : Keys.fold(row.token().authMethod()));
 
-    public static final TableDef<StoredToken> TOKENS =
-            TableDef.of(
-                            "acl-tokens",
-                            StoredToken.class,
-                            row -> key(row.token()),
-                            List.of(BY_SECRET, BY_AUTH_METHOD))
-                    .restoredBy(
-                            (row, current, offset) ->
-                                    new StoredToken(
-                                            withRestoreIndex(row.token(), offset),
-                                            row.deadline() == 0
-                                                    ? 0
-                                                    : row.deadline() + offset.timeShift()),
-                            "acl-tokens",
-                            TokenResolver.SCOPE);
+    public static final TableDef<StoredToken> TOKENS = TableDef.of(
+                    "acl-tokens", StoredToken.class, row -> key(row.token()), List.of(BY_SECRET, BY_AUTH_METHOD))
+            .restoredBy(
+                    (row, current, offset) -> new StoredToken(
+                            withRestoreIndex(row.token(), offset),
+                            row.deadline() == 0 ? 0 : row.deadline() + offset.timeShift()),
+                    "acl-tokens",
+                    TokenResolver.SCOPE);
 
-    public static final TableDef<AclPolicy> POLICIES =
-            TableDef.of(
-                            "acl-policies",
-                            AclPolicy.class,
-                            AclPolicy::id,
-                            List.of(new TableDef.SecondaryIndex<>(AclPolicy::name)))
-                    .restoredBy(
-                            (row, current, offset) -> withRestoreIndex(row, offset),
-                            "acl-policies");
+    public static final TableDef<AclPolicy> POLICIES = TableDef.of(
+                    "acl-policies",
+                    AclPolicy.class,
+                    AclPolicy::id,
+                    List.of(new TableDef.SecondaryIndex<>(AclPolicy::name)))
+            .restoredBy((row, current, offset) -> withRestoreIndex(row, offset), "acl-policies");
 
-    public static final TableDef<AclRole> ROLES =
-            TableDef.of(
-                            "acl-roles",
-                            AclRole.class,
-                            AclRole::id,
-                            List.of(new TableDef.SecondaryIndex<>(AclRole::name)))
-                    .restoredBy(
-                            (row, current, offset) -> withRestoreIndex(row, offset), "acl-roles");
+    public static final TableDef<AclRole> ROLES = TableDef.of(
+                    "acl-roles", AclRole.class, AclRole::id, List.of(new TableDef.SecondaryIndex<>(AclRole::name)))
+            .restoredBy((row, current, offset) -> withRestoreIndex(row, offset), "acl-roles");
 
     /** The node tokens of agents, keyed by lowercase node name. */
     public static final TableDef<NodeToken> NODES =
@@ -106,15 +85,14 @@ public final class AclTables {
     private AclTables() {}
 
     /**
-     * Returns a token's key in {@link #TOKENS}. The key is the AccessorID in lowercase, because
-     * AccessorIDs are case-insensitive, unlike secrets.
+     * Returns a token's key in {@link #TOKENS}. The key is the AccessorID in lowercase, because AccessorIDs are
+     * case-insensitive, unlike secrets.
      */
     public static String key(AclToken token) {
         return Keys.fold(token.accessorId());
     }
 
-    private static <R extends AclObject<R>> R withRestoreIndex(
-            R row, TableDef.RestoreOffset offset) {
+    private static <R extends AclObject<R>> R withRestoreIndex(R row, TableDef.RestoreOffset offset) {
         return row.withHashAndIndexes(row.hash(), row.createIndex(), offset.index());
     }
 
@@ -139,8 +117,8 @@ public final class AclTables {
     }
 
     /**
-     * Returns the digest of the node token that a node is bound to, or null if the node is not
-     * bound. Once a node is bound, no other node token may act for it; see {@code NodeTokenBinder}.
+     * Returns the digest of the node token that a node is bound to, or null if the node is not bound. Once a node is
+     * bound, no other node token may act for it; see {@code NodeTokenBinder}.
      */
     public static @Nullable String boundTo(StateView state, String node) {
         NodeToken bound = state.get(NODES, Keys.fold(node));
@@ -154,16 +132,10 @@ public final class AclTables {
     }
 
     static AclToken newAnonymous(String created) {
-        return newToken(
-                Authorizer.ANONYMOUS, "anonymous", "Anonymous Token", AclGrants.NONE, created);
+        return newToken(Authorizer.ANONYMOUS, "anonymous", "Anonymous Token", AclGrants.NONE, created);
     }
 
-    static AclToken newToken(
-            String accessorId,
-            String secretId,
-            String description,
-            AclGrants grants,
-            String created) {
+    static AclToken newToken(String accessorId, String secretId, String description, AclGrants grants, String created) {
         return AclToken.of(t -> {
             t.accessorId = accessorId;
             t.secretId = secretId;
@@ -174,8 +146,8 @@ public final class AclTables {
     }
 
     /**
-     * Returns the token with the given AccessorID, or null if the token does not exist or has
-     * expired. The AccessorID must be in lowercase.
+     * Returns the token with the given AccessorID, or null if the token does not exist or has expired. The AccessorID
+     * must be in lowercase.
      */
     static @Nullable AclToken token(StateView state, String accessorId) {
         StoredToken row = state.get(TOKENS, accessorId);
@@ -190,8 +162,8 @@ public final class AclTables {
     }
 
     /**
-     * Returns the lowercase AccessorIDs of the tokens that expire at or before {@code time}, which
-     * is in cluster time ({@link registry.server.state.State#time}).
+     * Returns the lowercase AccessorIDs of the tokens that expire at or before {@code time}, which is in cluster time
+     * ({@link registry.server.state.State#time}).
      */
     public static List<String> expiredTokenIds(StateView state, long time) {
         return state.table(TOKENS).rows().values().stream()
@@ -206,9 +178,8 @@ public final class AclTables {
     }
 
     /**
-     * Returns the lowercase AccessorIDs of the tokens that were created by logging in with the
-     * given auth method. Replicated tokens are omitted, because they belong to an auth method of
-     * the primary datacenter.
+     * Returns the lowercase AccessorIDs of the tokens that were created by logging in with the given auth method.
+     * Replicated tokens are omitted, because they belong to an auth method of the primary datacenter.
      */
     public static List<String> loginTokenIds(StateView state, String authMethod) {
         return state.table(TOKENS).group(BY_AUTH_METHOD, Keys.fold(authMethod)).values().stream()
@@ -218,8 +189,8 @@ public final class AclTables {
     }
 
     /**
-     * Returns whether a stored token was replicated from the primary datacenter and has not been
-     * modified in this datacenter since then.
+     * Returns whether a stored token was replicated from the primary datacenter and has not been modified in this
+     * datacenter since then.
      */
     public static boolean isReplicated(StateView state, AclToken token) {
         return !ReplicatedAclTable.isLocal(state, TOKENS, key(token));
@@ -244,7 +215,8 @@ public final class AclTables {
     }
 
     public static <R extends AclObject<R>> R put(Tx tx, TableDef<R> def, R object) {
-        R stored = AclObjects.prepareForStorage(tx, object, tx.get(def, def.key().apply(object)));
+        R stored =
+                AclObjects.prepareForStorage(tx, object, tx.get(def, def.key().apply(object)));
         tx.put(def, stored);
         bumpIndexes(tx, def);
         return stored;
@@ -257,8 +229,7 @@ public final class AclTables {
      */
     public static AclToken put(Tx tx, AclToken token, long deadline) {
         StoredToken before = tx.get(TOKENS, key(token));
-        AclToken stored =
-                AclObjects.prepareForStorage(tx, token, before == null ? null : before.token());
+        AclToken stored = AclObjects.prepareForStorage(tx, token, before == null ? null : before.token());
         tx.put(TOKENS, new StoredToken(stored, deadline));
         bumpIndexes(tx, TOKENS);
         if (!isUnprivilegedAnonymous(token)) {
@@ -275,8 +246,8 @@ public final class AclTables {
     }
 
     /**
-     * Advances the Raft indexes of the given tables. Also advances the overall ACL index, which
-     * invalidates cached token resolutions.
+     * Advances the Raft indexes of the given tables. Also advances the overall ACL index, which invalidates cached
+     * token resolutions.
      */
     static void bumpIndexes(Tx tx, TableDef<?>... tables) {
         for (TableDef<?> table : tables) {
@@ -286,15 +257,14 @@ public final class AclTables {
     }
 
     /**
-     * Marks the ACL system as bootstrapped, unless it already is. After that, a bootstrap request
-     * succeeds only if an operator has created the bootstrap reset file. Nothing removes the mark.
+     * Marks the ACL system as bootstrapped, unless it already is. After that, a bootstrap request succeeds only if an
+     * operator has created the bootstrap reset file. Nothing removes the mark.
      *
      * <p>The mark is set when the state receives one of the following:
      *
      * <ul>
-     *   <li>Any token except the unprivileged anonymous token, which every leader creates. Its
-     *       permissions do not matter, because a change to a policy or role can make it a
-     *       management token later.
+     *   <li>Any token except the unprivileged anonymous token, which every leader creates. Its permissions do not
+     *       matter, because a change to a policy or role can make it a management token later.
      *   <li>Any replicated or imported token, policy or role.
      * </ul>
      */
@@ -309,9 +279,7 @@ public final class AclTables {
         tx.delete(NODES, Keys.fold(node));
     }
 
-    /**
-     * Returns the digest of a secret. The digest is the key for looking up a token by its secret.
-     */
+    /** Returns the digest of a secret. The digest is the key for looking up a token by its secret. */
     static String digest(String secret) {
         return Sha256.hex(secret.getBytes(StandardCharsets.UTF_8), 32);
     }

@@ -10,10 +10,10 @@ import registry.server.state.State;
 import registry.server.state.StateStore;
 
 /**
- * The leader task that binds each node to its agent's node token. An agent generates this token
- * itself and announces the token's digest in gossip. The first announced token is bound to the node
- * until the node is removed from the catalog. Any other token that is announced for that node
- * belongs to a new installation, and has only the permissions of the anonymous token.
+ * The leader task that binds each node to its agent's node token. An agent generates this token itself and announces
+ * the token's digest in gossip. The first announced token is bound to the node until the node is removed from the
+ * catalog. Any other token that is announced for that node belongs to a new installation, and has only the permissions
+ * of the anonymous token.
  */
 public final class NodeTokenBinder {
 
@@ -45,8 +45,8 @@ public final class NodeTokenBinder {
     }
 
     /**
-     * Returns whether the catalog has an agent's node with the member's name and ID. The ID is
-     * compared because another agent may claim the name of a live node.
+     * Returns whether the catalog has an agent's node with the member's name and ID. The ID is compared because another
+     * agent may claim the name of a live node.
      */
     private static boolean matchesCatalogNode(State state, MembershipView.Peer member) {
         Node node = CatalogTable.node(state, member.name());

@@ -19,8 +19,8 @@ import registry.common.acl.Resource;
 import registry.common.acl.Rule;
 
 /**
- * The ACL rules of service identities, node identities and templated policies. The templates that
- * Consul also has are taken from its documentation.
+ * The ACL rules of service identities, node identities and templated policies. The templates that Consul also has are
+ * taken from its documentation.
  */
 public final class PolicyTemplates {
     private static final Rule SERVICES = wildcardRule(Resource.SERVICE, AccessLevel.READ);
@@ -30,40 +30,38 @@ public final class PolicyTemplates {
     private static final String NODE = "builtin/node";
 
     /**
-     * The template for registry-haproxy. Its variable is any node name. Without one, the template
-     * grants no session, so that a policy can grant them for a prefix of node names instead.
+     * The template for registry-haproxy. Its variable is any node name. Without one, the template grants no session, so
+     * that a policy can grant them for a prefix of node names instead.
      */
     private static final String HAPROXY = "builtin/registry-haproxy";
 
     /** The pattern for the name in a service identity, a node identity or a templated policy. */
     private static final Pattern NAME = Pattern.compile("[a-z0-9]([a-z0-9\\-_]{0,254}[a-z0-9])?");
 
-    private static final Map<String, List<Rule>> FIXED_TEMPLATES =
-            Map.of(
-                    "builtin/dns",
-                    List.of(NODES, SERVICES, wildcardRule(Resource.QUERY, AccessLevel.READ)),
-                    "builtin/notifications",
-                    List.of(NODES, SERVICES, haproxyReports(AccessLevel.READ)),
-                    "builtin/nomad-server",
-                    List.of(
-                            wildcardRule(Resource.ACL, AccessLevel.WRITE),
-                            wildcardRule(Resource.AGENT, AccessLevel.READ),
-                            NODES,
-                            wildcardRule(Resource.SERVICE, AccessLevel.WRITE)),
-                    "builtin/nomad-client",
-                    List.of(
-                            wildcardRule(Resource.AGENT, AccessLevel.READ),
-                            NODES,
-                            wildcardRule(Resource.SERVICE, AccessLevel.WRITE),
-                            wildcardRule(Resource.KEY, AccessLevel.READ)));
+    private static final Map<String, List<Rule>> FIXED_TEMPLATES = Map.of(
+            "builtin/dns",
+            List.of(NODES, SERVICES, wildcardRule(Resource.QUERY, AccessLevel.READ)),
+            "builtin/notifications",
+            List.of(NODES, SERVICES, haproxyReports(AccessLevel.READ)),
+            "builtin/nomad-server",
+            List.of(
+                    wildcardRule(Resource.ACL, AccessLevel.WRITE),
+                    wildcardRule(Resource.AGENT, AccessLevel.READ),
+                    NODES,
+                    wildcardRule(Resource.SERVICE, AccessLevel.WRITE)),
+            "builtin/nomad-client",
+            List.of(
+                    wildcardRule(Resource.AGENT, AccessLevel.READ),
+                    NODES,
+                    wildcardRule(Resource.SERVICE, AccessLevel.WRITE),
+                    wildcardRule(Resource.KEY, AccessLevel.READ)));
 
     private PolicyTemplates() {}
 
     public static SortedMap<String, AclPolicyTemplate> all() {
         var all = new TreeMap<String, AclPolicyTemplate>();
         FIXED_TEMPLATES.keySet().forEach(name -> all.put(name, template(name, "", "")));
-        String schema =
-                "{\"type\":\"object\",\"properties\":{\"Name\":{\"type\":\"string\"}},\"required\":[%s]}";
+        String schema = "{\"type\":\"object\",\"properties\":{\"Name\":{\"type\":\"string\"}},\"required\":[%s]}";
         for (String name : List.of(SERVICE, NODE, HAPROXY)) {
             String required = name.equals(HAPROXY) ? "" : "\"Name\"";
             all.put(name, template(name, schema.formatted(required), "{{.Name}}"));
@@ -72,18 +70,16 @@ public final class PolicyTemplates {
     }
 
     private static AclPolicyTemplate template(String name, String schema, String variable) {
-        String purpose =
-                switch (name) {
-                    case SERVICE -> "register a service and discover others";
-                    case NODE -> "register a node";
-                    case "builtin/dns" -> "answer DNS queries";
-                    case HAPROXY -> "run registry-haproxy with the agent on the named node";
-                    case "builtin/notifications" -> "read the health summary";
-                    case "builtin/nomad-server" -> "run a Nomad server";
-                    default -> "run a Nomad client";
-                };
-        return new AclPolicyTemplate(
-                name, schema, rules(name, variable), "Grants the permissions to " + purpose + ".");
+        String purpose = switch (name) {
+            case SERVICE -> "register a service and discover others";
+            case NODE -> "register a node";
+            case "builtin/dns" -> "answer DNS queries";
+            case HAPROXY -> "run registry-haproxy with the agent on the named node";
+            case "builtin/notifications" -> "read the health summary";
+            case "builtin/nomad-server" -> "run a Nomad server";
+            default -> "run a Nomad client";
+        };
+        return new AclPolicyTemplate(name, schema, rules(name, variable), "Grants the permissions to " + purpose + ".");
     }
 
     /**
@@ -139,8 +135,7 @@ public final class PolicyTemplates {
     /**
      * Validates the identities and templated policies of a token or role.
      *
-     * @throws ApiException if a name is missing or invalid, a node identity has no datacenter, or a
-     *     template is unknown
+     * @throws ApiException if a name is missing or invalid, a node identity has no datacenter, or a template is unknown
      */
     public static void check(AclGrants grants) {
         for (ServiceIdentity identity : grants.serviceIdentities()) {
@@ -149,8 +144,7 @@ public final class PolicyTemplates {
         for (NodeIdentity identity : grants.nodeIdentities()) {
             requireName("Node identity", "node name", identity.nodeName());
             if (identity.datacenter().isEmpty()) {
-                throw ApiException.rejected(
-                        "Node identity is missing the datacenter field on this token");
+                throw ApiException.rejected("Node identity is missing the datacenter field on this token");
             }
         }
         for (TemplatedPolicy policy : grants.templatedPolicies()) {
@@ -158,8 +152,7 @@ public final class PolicyTemplates {
             if (template.equals(SERVICE) || template.equals(NODE)) {
                 requireName("Templated policy", "name", name(policy));
             } else if (!template.equals(HAPROXY) && !FIXED_TEMPLATES.containsKey(template)) {
-                throw ApiException.rejected(
-                        "templated policy: no such template \"" + template + '"');
+                throw ApiException.rejected("templated policy: no such template \"" + template + '"');
             }
         }
     }
@@ -170,8 +163,7 @@ public final class PolicyTemplates {
         }
         if (!NAME.matcher(name).matches()) {
             throw ApiException.rejected(
-                    "%s \"%s\" has an invalid name. Only alphanumeric characters, '-' and '_' are allowed",
-                    kind, name);
+                    "%s \"%s\" has an invalid name. Only alphanumeric characters, '-' and '_' are allowed", kind, name);
         }
     }
 
@@ -199,23 +191,20 @@ public final class PolicyTemplates {
      * @param name the value of the name variable, or empty if the template has none
      */
     private static String rules(String template, String name) {
-        Stream<Rule> rules =
-                switch (template) {
-                    case SERVICE ->
-                            Stream.of(
-                                    writeRule(Resource.SERVICE, name),
-                                    writeRule(Resource.SERVICE, name + "-sidecar-proxy"),
-                                    SERVICES,
-                                    NODES);
-                    case NODE -> Stream.of(writeRule(Resource.NODE, name), SERVICES);
-                    case HAPROXY ->
-                            Stream.concat(
-                                    Stream.of(NODES, SERVICES, haproxyReports(AccessLevel.WRITE)),
-                                    name.isEmpty()
-                                            ? Stream.empty()
-                                            : Stream.of(writeRule(Resource.SESSION, name)));
-                    default -> FIXED_TEMPLATES.getOrDefault(template, List.of()).stream();
-                };
+        Stream<Rule> rules = switch (template) {
+            case SERVICE ->
+                Stream.of(
+                        writeRule(Resource.SERVICE, name),
+                        writeRule(Resource.SERVICE, name + "-sidecar-proxy"),
+                        SERVICES,
+                        NODES);
+            case NODE -> Stream.of(writeRule(Resource.NODE, name), SERVICES);
+            case HAPROXY ->
+                Stream.concat(
+                        Stream.of(NODES, SERVICES, haproxyReports(AccessLevel.WRITE)),
+                        name.isEmpty() ? Stream.empty() : Stream.of(writeRule(Resource.SESSION, name)));
+            default -> FIXED_TEMPLATES.getOrDefault(template, List.of()).stream();
+        };
         return rules.map(Rule::toString).collect(Collectors.joining("\n"));
     }
 }

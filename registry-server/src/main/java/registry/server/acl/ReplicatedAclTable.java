@@ -23,13 +23,12 @@ import registry.server.state.Tx;
 /**
  * The table that records which tokens, policies and roles are replicas from the primary datacenter.
  *
- * <p>All other objects are <em>local</em>. A replica becomes local if it is modified in this
- * datacenter, which is possible only while replication is not configured. Writes to a local object
- * are applied in this datacenter instead of being forwarded.
+ * <p>All other objects are <em>local</em>. A replica becomes local if it is modified in this datacenter, which is
+ * possible only while replication is not configured. Writes to a local object are applied in this datacenter instead of
+ * being forwarded.
  *
- * <p>If a local object differs from the primary datacenter's version, replication does not
- * overwrite it. The only exception is the anonymous token, which is overwritten if it has no
- * permissions.
+ * <p>If a local object differs from the primary datacenter's version, replication does not overwrite it. The only
+ * exception is the anonymous token, which is overwritten if it has no permissions.
  */
 @Deterministic
 public final class ReplicatedAclTable {
@@ -44,12 +43,11 @@ public final class ReplicatedAclTable {
     record Copied(String key, String source, String stored, String cluster) {}
 
     public static final TableDef<Copied> REPLICAS =
-            TableDef.of("acl-copies", Copied.class, Copied::key, List.of())
-                    .restoredBy((row, here, into) -> row);
+            TableDef.of("acl-copies", Copied.class, Copied::key, List.of()).restoredBy((row, here, into) -> row);
 
     /**
-     * The key of the index at which the ACLs were imported from Consul. It contains a slash, so
-     * that restoring another snapshot removes it.
+     * The key of the index at which the ACLs were imported from Consul. It contains a slash, so that restoring another
+     * snapshot removes it.
      */
     public static final String IMPORTED = "imported/acl";
 
@@ -68,8 +66,8 @@ public final class ReplicatedAclTable {
     }
 
     /**
-     * Returns whether the object exists and either was created in this datacenter or has been
-     * modified here since it was replicated.
+     * Returns whether the object exists and either was created in this datacenter or has been modified here since it
+     * was replicated.
      */
     static boolean isLocal(StateView state, TableDef<?> table, String id) {
         String hash = hash(state.get(table, id));
@@ -78,8 +76,8 @@ public final class ReplicatedAclTable {
     }
 
     /**
-     * Returns whether all existing replicas came from a cluster other than {@code cluster}. Returns
-     * false if there are no replicas.
+     * Returns whether all existing replicas came from a cluster other than {@code cluster}. Returns false if there are
+     * no replicas.
      */
     static boolean isDifferentCluster(StateView state, String cluster) {
         var copies = state.table(REPLICAS).rows().values();
@@ -99,9 +97,9 @@ public final class ReplicatedAclTable {
     }
 
     /**
-     * Marks the objects that Consul had replicated from {@code cluster} as replicas, so that they
-     * follow its updates and deletions. Consul does not record which objects it replicated, but all
-     * global objects of its secondary datacenters come from the primary.
+     * Marks the objects that Consul had replicated from {@code cluster} as replicas, so that they follow its updates
+     * and deletions. Consul does not record which objects it replicated, but all global objects of its secondary
+     * datacenters come from the primary.
      */
     static void adoptImported(Tx tx, String cluster) {
         if (hasImportedReplicas(tx, cluster)) {
@@ -113,8 +111,7 @@ public final class ReplicatedAclTable {
 
     private static void adoptAll(Tx tx, String cluster) {
         for (AclPolicy policy : tx.table(AclTables.POLICIES).rows().values()) {
-            if (!policy.id().equals(AclTables.MANAGEMENT)
-                    && !policy.id().equals(AclTables.READ_ONLY.id())) {
+            if (!policy.id().equals(AclTables.MANAGEMENT) && !policy.id().equals(AclTables.READ_ONLY.id())) {
                 adopt(tx, AclTables.POLICIES, policy.id(), policy, cluster);
             }
         }
@@ -128,16 +125,15 @@ public final class ReplicatedAclTable {
         }
     }
 
-    private static void adopt(
-            Tx tx, TableDef<?> table, String id, AclObject<?> object, String cluster) {
+    private static void adopt(Tx tx, TableDef<?> table, String id, AclObject<?> object, String cluster) {
         if (object.modifyIndex() <= tx.index(IMPORTED)) {
             recordReplica(tx, table, id, object.hash(), cluster);
         }
     }
 
     /**
-     * Returns whether the ACLs were imported from a Consul datacenter that replicated the tokens of
-     * {@code cluster}. Such a datacenter has that cluster's anonymous token.
+     * Returns whether the ACLs were imported from a Consul datacenter that replicated the tokens of {@code cluster}.
+     * Such a datacenter has that cluster's anonymous token.
      */
     private static boolean hasImportedReplicas(StateView state, String cluster) {
         return state.index(IMPORTED) != 0
@@ -145,8 +141,8 @@ public final class ReplicatedAclTable {
     }
 
     /**
-     * Deletes a replicated token, role or policy, and its record in {@link #REPLICAS}. If the
-     * object has been modified in this datacenter, the record is deleted but the object is kept.
+     * Deletes a replicated token, role or policy, and its record in {@link #REPLICAS}. If the object has been modified
+     * in this datacenter, the record is deleted but the object is kept.
      */
     static void remove(Tx tx, String key) {
         for (TableDef<?> table : List.of(AclTables.TOKENS, AclTables.ROLES, AclTables.POLICIES)) {
@@ -190,10 +186,9 @@ public final class ReplicatedAclTable {
             }
             for (AclToken each : remote.tokens()) {
                 String expirationTime = each.expirationTime();
-                long remainingMillis =
-                        expirationTime.isEmpty()
-                                ? 0
-                                : remote.now().until(Instant.parse(expirationTime)).toMillis();
+                long remainingMillis = expirationTime.isEmpty()
+                        ? 0
+                        : remote.now().until(Instant.parse(expirationTime)).toMillis();
                 String title = "token %s \"%s\"".formatted(each.accessorId(), each.description());
                 var links = new ArrayList<>(each.grants().policies());
                 links.addAll(each.roles());
@@ -201,22 +196,20 @@ public final class ReplicatedAclTable {
                 var row = new StoredToken(each, 0);
                 if ((expirationTime.isEmpty() || remainingMillis > 0)
                         && needsReplication(AclTables.TOKENS, row, digest, title, links)) {
-                    tokens.add(
-                            new AclOp.CreateToken(AclObjects.withoutIndex(each), remainingMillis));
+                    tokens.add(new AclOp.CreateToken(AclObjects.withoutIndex(each), remainingMillis));
                 }
             }
         }
 
         /**
-         * Returns whether an object is out of date in this datacenter and can be replicated. An
-         * object that conflicts with a local object is skipped: this method records the conflict
-         * and returns false. A token or role that links to a skipped object is skipped too.
-         * Replicating it without that link could drop deny rules and grant too much access. For the
-         * same reason, an earlier replica of a skipped token is deleted. Earlier replicas of
+         * Returns whether an object is out of date in this datacenter and can be replicated. An object that conflicts
+         * with a local object is skipped: this method records the conflict and returns false. A token or role that
+         * links to a skipped object is skipped too. Replicating it without that link could drop deny rules and grant
+         * too much access. For the same reason, an earlier replica of a skipped token is deleted. Earlier replicas of
          * policies and roles stay, because local tokens may depend on their deny rules.
          *
-         * @param name the object's value in the table's first secondary index. This is the name of
-         *     a policy or role, or the digest of a token's secret.
+         * @param name the object's value in the table's first secondary index. This is the name of a policy or role, or
+         *     the digest of a token's secret.
          */
         private <R> boolean needsReplication(
                 TableDef<R> table, R row, String name, String title, List<AclGrants.Link> links) {
@@ -225,26 +218,17 @@ public final class ReplicatedAclTable {
             String key = key(table, id);
             remoteKeys.add(key);
             String stored = hash(local.get(table, id));
-            boolean hasSkippedLink =
-                    links.stream().anyMatch(link -> skippedIds.contains(link.id()));
+            boolean hasSkippedLink = links.stream().anyMatch(link -> skippedIds.contains(link.id()));
             if (stored != null
                     && !hasSkippedLink
-                    && new Copied(key, hash, stored, remote.cluster())
-                            .equals(local.get(REPLICAS, key))) {
+                    && new Copied(key, hash, stored, remote.cluster()).equals(local.get(REPLICAS, key))) {
                 return false;
             }
             boolean nameConflicts =
-                    local
-                            .table(table)
-                            .group(table.secondaryIndexes().getFirst(), name)
-                            .values()
-                            .stream()
+                    local.table(table).group(table.secondaryIndexes().getFirst(), name).values().stream()
                             .map(table.key())
                             .anyMatch(other -> !other.equals(id) && isLocal(local, table, other));
-            boolean idConflicts =
-                    isLocal(local, table, id)
-                            && !hash.equals(stored)
-                            && !isUnmodifiedAnonymousToken(id);
+            boolean idConflicts = isLocal(local, table, id) && !hash.equals(stored) && !isUnmodifiedAnonymousToken(id);
             if (!nameConflicts && !idConflicts && !hasSkippedLink) {
                 return true;
             }
@@ -252,22 +236,20 @@ public final class ReplicatedAclTable {
             if (row instanceof StoredToken && !id.equals(Authorizer.ANONYMOUS)) {
                 remoteKeys.remove(key);
             }
-            conflicts.add(
-                    title
-                            + (hasSkippedLink
-                                    ? ": one of its policies or roles was not replicated"
-                                    : ": its name, ID or secret conflicts with a local object"));
+            conflicts.add(title
+                    + (hasSkippedLink
+                            ? ": one of its policies or roles was not replicated"
+                            : ": its name, ID or secret conflicts with a local object"));
             return false;
         }
 
         /**
-         * Returns whether {@code id} identifies the anonymous token and the local anonymous token
-         * has no grants or roles. Every datacenter creates its own anonymous token, so the local
-         * one counts as a conflict only if it has been given grants or roles.
+         * Returns whether {@code id} identifies the anonymous token and the local anonymous token has no grants or
+         * roles. Every datacenter creates its own anonymous token, so the local one counts as a conflict only if it has
+         * been given grants or roles.
          */
         private boolean isUnmodifiedAnonymousToken(String id) {
-            return id.equals(Authorizer.ANONYMOUS)
-                    && AclTables.isUnprivilegedAnonymous(AclTables.anonymous(local));
+            return id.equals(Authorizer.ANONYMOUS) && AclTables.isUnprivilegedAnonymous(AclTables.anonymous(local));
         }
 
         List<String> conflicts() {
@@ -275,20 +257,20 @@ public final class ReplicatedAclTable {
         }
 
         /**
-         * Returns the next command to propose, or null if the replicas are up to date. A large
-         * difference needs several commands. Deletions come first, followed by policies, roles and
-         * tokens, so that no object is stored before the objects that it links to.
+         * Returns the next command to propose, or null if the replicas are up to date. A large difference needs several
+         * commands. Deletions come first, followed by policies, roles and tokens, so that no object is stored before
+         * the objects that it links to.
          */
         AclOp.@Nullable Copy nextCommand() {
             if (hasImportedReplicas(local, remote.cluster())) {
                 // The objects can be compared only after a command has adopted them.
                 return new AclOp.Copy(remote.cluster(), List.of(), List.of(), List.of(), List.of());
             }
-            List<String> gone =
-                    local.table(REPLICAS).rows().keySet().stream()
-                            .filter(key -> !remoteKeys.contains(key))
-                            .toList();
-            List<?> changed = Stream.of(policies, roles, tokens).flatMap(List::stream).toList();
+            List<String> gone = local.table(REPLICAS).rows().keySet().stream()
+                    .filter(key -> !remoteKeys.contains(key))
+                    .toList();
+            List<?> changed =
+                    Stream.of(policies, roles, tokens).flatMap(List::stream).toList();
             if (gone.isEmpty() && changed.isEmpty()) {
                 return null;
             }

@@ -30,8 +30,8 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * A resolver that looks up a token's secret in the replicated state and returns the token's
- * permissions. This class is thread-safe.
+ * A resolver that looks up a token's secret in the replicated state and returns the token's permissions. This class is
+ * thread-safe.
  */
 public final class StateTokenResolver implements TokenResolver {
     /** The gossip metadata key under which a member announces the digest of its node token. */
@@ -53,8 +53,8 @@ public final class StateTokenResolver implements TokenResolver {
     /**
      * A cache of resolved tokens. It is valid only while the ACL index equals {@code index}.
      *
-     * @param callers the authorizers, keyed by token secret. Node tokens are not cached, because
-     *     their permissions also depend on gossip and the catalog.
+     * @param callers the authorizers, keyed by token secret. Node tokens are not cached, because their permissions also
+     *     depend on gossip and the catalog.
      */
     private record ResolutionCache(long index, Map<String, Caller> callers) {}
 
@@ -63,16 +63,16 @@ public final class StateTokenResolver implements TokenResolver {
     /**
      * A gossip member's claim to a node token, made by announcing the digest of the token's secret.
      *
-     * @param isTrusted whether the claim may grant permissions. This is true if gossip
-     *     authenticates members, or if the member is this server.
+     * @param isTrusted whether the claim may grant permissions. This is true if gossip authenticates members, or if the
+     *     member is this server.
      */
     public record Claim(String node, String nodeId, boolean isTrusted) {}
 
     private volatile ResolutionCache cache = new ResolutionCache(-1, Map.of());
 
     /**
-     * The most recently resolved rules, keyed by their policy texts. These references keep the
-     * rules {@linkplain ResolvedToken#rules compiled} when an ACL change empties {@link #cache}.
+     * The most recently resolved rules, keyed by their policy texts. These references keep the rules
+     * {@linkplain ResolvedToken#rules compiled} when an ACL change empties {@link #cache}.
      */
     private final BoundedCache<List<String>, CompiledPolicy> recentRules =
             new BoundedCache<>(MemoryBudget.AUXILIARY.bytes());
@@ -81,14 +81,11 @@ public final class StateTokenResolver implements TokenResolver {
      * Creates a resolver.
      *
      * @param defaultPolicy the policy that applies when no rule matches
-     * @param nodes a function that takes the digest of a token secret and returns the claims of the
-     *     members that announce that digest in gossip
+     * @param nodes a function that takes the digest of a token secret and returns the claims of the members that
+     *     announce that digest in gossip
      */
     public StateTokenResolver(
-            String datacenter,
-            DefaultPolicy defaultPolicy,
-            Function<String, List<Claim>> nodes,
-            Clock clock) {
+            String datacenter, DefaultPolicy defaultPolicy, Function<String, List<Claim>> nodes, Clock clock) {
         this.clock = clock;
         this.nodes = nodes;
         this.datacenter = datacenter;
@@ -112,10 +109,8 @@ public final class StateTokenResolver implements TokenResolver {
             } catch (ApiException e) {
                 throw unreadablePolicy(state, token);
             }
-            caller =
-                    new Caller(
-                            new Authorizer(token.accessorId(), rules),
-                            ResolvedToken.expiresAt(token.expirationTime()));
+            caller = new Caller(
+                    new Authorizer(token.accessorId(), rules), ResolvedToken.expiresAt(token.expirationTime()));
             if (secret.isEmpty() || secret.equals(token.secretId())) {
                 current.callers.put(secret, caller);
             }
@@ -126,48 +121,41 @@ public final class StateTokenResolver implements TokenResolver {
     private CompiledPolicy compile(ResolvedToken token) {
         CompiledPolicy rules = token.rules();
         long characters = token.policies().stream().mapToLong(String::length).sum();
-        recentRules.put(
-                token.policies(),
-                rules,
-                RULES_OVERHEAD_BYTES + BYTES_PER_POLICY_CHARACTER * characters);
+        recentRules.put(token.policies(), rules, RULES_OVERHEAD_BYTES + BYTES_PER_POLICY_CHARACTER * characters);
         return rules;
     }
 
     private ApiException unreadablePolicy(State state, AclToken token) {
-        String error =
-                policies(state, token).stream()
-                        .flatMap(policy -> PolicyParser.findError(policy).stream())
-                        .findFirst()
-                        .orElseThrow();
+        String error = policies(state, token).stream()
+                .flatMap(policy -> PolicyParser.findError(policy).stream())
+                .findFirst()
+                .orElseThrow();
         return new ApiException(ApiException.Kind.FORBIDDEN, "Permission denied: " + error);
     }
 
     /**
-     * Returns the stored token that a secret authenticates, or null if there is none. As in Consul,
-     * the wall clock decides whether the token has expired. Cluster time, by which tokens are
-     * deleted, stops during an outage and is set back by a restore.
+     * Returns the stored token that a secret authenticates, or null if there is none. As in Consul, the wall clock
+     * decides whether the token has expired. Cluster time, by which tokens are deleted, stops during an outage and is
+     * set back by a restore.
      */
     public static @Nullable AclToken authenticate(State state, String secret, Instant now) {
         AclToken token = AclTables.bySecret(state, secret);
-        return token == null || now.isAfter(ResolvedToken.expiresAt(token.expirationTime()))
-                ? null
-                : token;
+        return token == null || now.isAfter(ResolvedToken.expiresAt(token.expirationTime())) ? null : token;
     }
 
     /**
-     * Returns the rules and expiration time of the token with the given secret. Under the default
-     * policy {@code warn}, an unknown or expired token resolves to a token without rules.
+     * Returns the rules and expiration time of the token with the given secret. Under the default policy {@code warn},
+     * an unknown or expired token resolves to a token without rules.
      *
-     * @throws ApiException of kind {@code FORBIDDEN} if the token is unknown or expired under any
-     *     other default policy
+     * @throws ApiException of kind {@code FORBIDDEN} if the token is unknown or expired under any other default policy
      */
     ResolvedToken grant(State state, String secret) {
         return grant(state, token(state, secret));
     }
 
     /**
-     * Returns the index at which the token itself was last written, regardless of its roles and
-     * policies. Throws like {@link #grant(State, String)}.
+     * Returns the index at which the token itself was last written, regardless of its roles and policies. Throws like
+     * {@link #grant(State, String)}.
      */
     long modifyIndex(State state, String secret) {
         return token(state, secret).modifyIndex();
@@ -195,38 +183,34 @@ public final class StateTokenResolver implements TokenResolver {
     }
 
     /**
-     * Returns a synthetic token for a secret that an agent has generated for its own node. A member
-     * claims a secret by announcing the secret's digest in gossip. Returns the anonymous token if
-     * no member has a valid claim.
+     * Returns a synthetic token for a secret that an agent has generated for its own node. A member claims a secret by
+     * announcing the secret's digest in gossip. Returns the anonymous token if no member has a valid claim.
      *
-     * <p>Digests are public, so a malicious member can announce the digest of another member's
-     * token. If only the first claim counted, the malicious member could take permissions away from
-     * the agent that holds the secret. The token therefore covers the nodes of all members with a
-     * valid claim.
+     * <p>Digests are public, so a malicious member can announce the digest of another member's token. If only the first
+     * claim counted, the malicious member could take permissions away from the agent that holds the secret. The token
+     * therefore covers the nodes of all members with a valid claim.
      */
     private AclToken nodeToken(State state, List<Claim> claims, String digest) {
-        List<AclGrants.NodeIdentity> identities =
-                claims.stream()
-                        .filter(claim -> claim.isTrusted() && ownsNode(state, claim, digest))
-                        .flatMap(claim -> names(state, claim, digest))
-                        .map(name -> new AclGrants.NodeIdentity(name, datacenter))
-                        .toList();
+        List<AclGrants.NodeIdentity> identities = claims.stream()
+                .filter(claim -> claim.isTrusted() && ownsNode(state, claim, digest))
+                .flatMap(claim -> names(state, claim, digest))
+                .map(name -> new AclGrants.NodeIdentity(name, datacenter))
+                .toList();
         if (identities.isEmpty()) {
             return AclTables.anonymous(state);
         }
         // Do not grant node identities under the default policy "allow". A node identity has a
         // rule that limits all services to read access. That rule would override the default
         // policy, and the agent could no longer register services.
-        var grants =
-                defaultPolicy == DefaultPolicy.ALLOW
-                        ? AclGrants.NONE
-                        : new AclGrants(List.of(), List.of(), identities, List.of());
+        var grants = defaultPolicy == DefaultPolicy.ALLOW
+                ? AclGrants.NONE
+                : new AclGrants(List.of(), List.of(), identities, List.of());
         return AclTables.newToken("node " + identities.getFirst().nodeName(), "", "", grants, "");
     }
 
     /**
-     * Returns the member's name and, if its agent has been renamed, the previous name that is still
-     * bound to the token. Renaming a node requires {@code node:write} on both.
+     * Returns the member's name and, if its agent has been renamed, the previous name that is still bound to the token.
+     * Renaming a node requires {@code node:write} on both.
      */
     private static Stream<String> names(State state, Claim claim, String digest) {
         Node sameId = CatalogTable.nodeById(state, claim.nodeId());
@@ -238,10 +222,10 @@ public final class StateTokenResolver implements TokenResolver {
     }
 
     /**
-     * Returns whether a gossip member's node token may act for the node that the member claims to
-     * be. If the node is bound to a token, {@code digest} must be that token's digest. An unbound
-     * node must either be absent from the catalog, or have an agent with the member's node ID. An
-     * external node never qualifies, because its ID is no secret.
+     * Returns whether a gossip member's node token may act for the node that the member claims to be. If the node is
+     * bound to a token, {@code digest} must be that token's digest. An unbound node must either be absent from the
+     * catalog, or have an agent with the member's node ID. An external node never qualifies, because its ID is no
+     * secret.
      */
     private static boolean ownsNode(State state, Claim claim, String digest) {
         String bound = AclTables.boundTo(state, claim.node());
@@ -256,23 +240,25 @@ public final class StateTokenResolver implements TokenResolver {
     }
 
     /**
-     * Returns the digest of a secret. Tokens are looked up by digest so that lookup time reveals
-     * nothing about stored secrets. Agents announce the same digest in gossip.
+     * Returns the digest of a secret. Tokens are looked up by digest so that lookup time reveals nothing about stored
+     * secrets. Agents announce the same digest in gossip.
      */
     public static String digest(String secret) {
         return AclTables.digest(secret);
     }
 
     private ResolvedToken grant(State state, AclToken token) {
-        List<String> texts =
-                policies(state, token).stream().map(AclPolicy::rules).distinct().sorted().toList();
+        List<String> texts = policies(state, token).stream()
+                .map(AclPolicy::rules)
+                .distinct()
+                .sorted()
+                .toList();
         return new ResolvedToken(token.accessorId(), texts, defaultPolicy, token.expirationTime());
     }
 
     /**
-     * Returns the token's policies that apply in this datacenter. These are its direct policies,
-     * the policies of its roles, and synthetic policies for identities and templates. Synthetic
-     * policies have no ID.
+     * Returns the token's policies that apply in this datacenter. These are its direct policies, the policies of its
+     * roles, and synthetic policies for identities and templates. Synthetic policies have no ID.
      */
     List<AclPolicy> policies(State state, AclToken token) {
         var policies = new ArrayList<AclPolicy>();
@@ -295,16 +281,11 @@ public final class StateTokenResolver implements TokenResolver {
         }
         grants.serviceIdentities().stream()
                 .filter(identity -> appliesToThisDatacenter(identity.datacenters()))
-                .map(each ->
-                        syntheticPolicy(
-                                "service identity " + each.serviceName(),
-                                PolicyTemplates.rules(each)))
+                .map(each -> syntheticPolicy("service identity " + each.serviceName(), PolicyTemplates.rules(each)))
                 .forEach(policies::add);
         grants.nodeIdentities().stream()
                 .filter(identity -> identity.datacenter().equals(datacenter))
-                .map(each ->
-                        syntheticPolicy(
-                                "node identity " + each.nodeName(), PolicyTemplates.rules(each)))
+                .map(each -> syntheticPolicy("node identity " + each.nodeName(), PolicyTemplates.rules(each)))
                 .forEach(policies::add);
         grants.templatedPolicies().stream()
                 .filter(policy -> appliesToThisDatacenter(policy.datacenters()))

@@ -6,8 +6,8 @@ import org.jspecify.annotations.Nullable;
 import registry.server.state.Deterministic;
 
 /**
- * An auth method, which defines a trusted JWT issuer. A client with a JWT from that issuer can log
- * in to obtain an ACL token.
+ * An auth method, which defines a trusted JWT issuer. A client with a JWT from that issuer can log in to obtain an ACL
+ * token.
  *
  * @param name the name, which is unique regardless of case
  * @param type always {@link #JWT}
@@ -46,14 +46,6 @@ public record AuthMethod(
 
     AuthMethod withIndexes(long created, long modified) {
         return new AuthMethod(
-                name,
-                type,
-                displayName,
-                description,
-                maxTokenTtl,
-                tokenLocality,
-                config,
-                created,
-                modified);
+                name, type, displayName, description, maxTokenTtl, tokenLocality, config, created, modified);
     }
 }

@@ -26,44 +26,29 @@ import registry.server.state.State;
 import registry.server.state.TableDef;
 
 /**
- * The endpoints for auth methods, binding rules, login and logout. As in Consul, auth methods and
- * binding rules belong to one datacenter and are not replicated to other datacenters.
+ * The endpoints for auth methods, binding rules, login and logout. As in Consul, auth methods and binding rules belong
+ * to one datacenter and are not replicated to other datacenters.
  */
 final class AuthMethodEndpoint {
     private static final Permission READ = Permission.read(Resource.ACL, "");
     private static final Permission WRITE = Permission.write(Resource.ACL, "");
 
-    static final List<ServerRoute<AuthMethodEndpoint>> ROUTES =
-            List.of(
-                    query("/v1/acl/auth-methods", METHODS, (state, _, _) -> listMethods(state)),
-                    query("/v1/acl/auth-method/", METHODS, AuthMethodEndpoint::readMethod),
-                    change("PUT", "/v1/acl/auth-method", AuthMethodEndpoint::putMethod),
-                    change("PUT", "/v1/acl/auth-method/", AuthMethodEndpoint::putMethod),
-                    change("DELETE", "/v1/acl/auth-method/", AuthMethodEndpoint::deleteMethod),
-                    query(
-                            "/v1/acl/binding-rules",
-                            RULES,
-                            (state, _, request) -> listRules(state, request),
-                            "authmethod"),
-                    query(
-                            "/v1/acl/binding-rule/",
-                            RULES,
-                            (state, _, request) ->
-                                    found(
-                                            AuthMethodTables.rule(state, request.name()),
-                                            "binding rule")),
-                    change("PUT", "/v1/acl/binding-rule", AuthMethodEndpoint::putRule),
-                    change("PUT", "/v1/acl/binding-rule/", AuthMethodEndpoint::putRule),
-                    change("DELETE", "/v1/acl/binding-rule/", AuthMethodEndpoint::deleteRule),
-                    write(
-                            "POST",
-                            "/v1/acl/login",
-                            (endpoint, state, _, request) -> endpoint.logins.login(state, request)),
-                    write(
-                            "POST",
-                            "/v1/acl/logout",
-                            (endpoint, state, _, request) ->
-                                    endpoint.logins.logout(state, request)));
+    static final List<ServerRoute<AuthMethodEndpoint>> ROUTES = List.of(
+            query("/v1/acl/auth-methods", METHODS, (state, _, _) -> listMethods(state)),
+            query("/v1/acl/auth-method/", METHODS, AuthMethodEndpoint::readMethod),
+            change("PUT", "/v1/acl/auth-method", AuthMethodEndpoint::putMethod),
+            change("PUT", "/v1/acl/auth-method/", AuthMethodEndpoint::putMethod),
+            change("DELETE", "/v1/acl/auth-method/", AuthMethodEndpoint::deleteMethod),
+            query("/v1/acl/binding-rules", RULES, (state, _, request) -> listRules(state, request), "authmethod"),
+            query(
+                    "/v1/acl/binding-rule/",
+                    RULES,
+                    (state, _, request) -> found(AuthMethodTables.rule(state, request.name()), "binding rule")),
+            change("PUT", "/v1/acl/binding-rule", AuthMethodEndpoint::putRule),
+            change("PUT", "/v1/acl/binding-rule/", AuthMethodEndpoint::putRule),
+            change("DELETE", "/v1/acl/binding-rule/", AuthMethodEndpoint::deleteRule),
+            write("POST", "/v1/acl/login", (endpoint, state, _, request) -> endpoint.logins.login(state, request)),
+            write("POST", "/v1/acl/logout", (endpoint, state, _, request) -> endpoint.logins.logout(state, request)));
 
     /** A function that returns the body of the response to a query. */
     @FunctionalInterface
@@ -100,38 +85,29 @@ final class AuthMethodEndpoint {
                         ServerRoute.Check.needs(READ),
                         (endpoint, request) -> {
                             endpoint.requireAclsEnabled();
-                            return ReadPlan.of(
-                                            table.name(),
-                                            (state, caller) -> reader.apply(state, caller, request))
+                            return ReadPlan.of(table.name(), (state, caller) -> reader.apply(state, caller, request))
                                     .uncached();
                         },
                         params)
                 .with(RouteFlag.NAMESPACED);
     }
 
-    private static ServerRoute<AuthMethodEndpoint> change(
-            String method, String path, Change change) {
-        return write(
-                method,
-                path,
-                (endpoint, state, caller, request) -> {
-                    caller.require(WRITE);
-                    return ApiResponse.json(request, change.apply(endpoint, state, request));
-                });
+    private static ServerRoute<AuthMethodEndpoint> change(String method, String path, Change change) {
+        return write(method, path, (endpoint, state, caller, request) -> {
+            caller.require(WRITE);
+            return ApiResponse.json(request, change.apply(endpoint, state, request));
+        });
     }
 
     private static ServerRoute<AuthMethodEndpoint> write(
             String method, String path, ServerRoute.Handler<AuthMethodEndpoint> handler) {
-        return ServerRoute.<AuthMethodEndpoint>write(
-                        method,
-                        path,
-                        (endpoint, state, caller, request) -> {
-                            endpoint.requireAclsEnabled();
-                            if (!endpoint.server.consensus().isReadyLeader()) {
-                                throw ApiException.noLeader();
-                            }
-                            return handler.handle(endpoint, state, caller, request);
-                        })
+        return ServerRoute.<AuthMethodEndpoint>write(method, path, (endpoint, state, caller, request) -> {
+                    endpoint.requireAclsEnabled();
+                    if (!endpoint.server.consensus().isReadyLeader()) {
+                        throw ApiException.noLeader();
+                    }
+                    return handler.handle(endpoint, state, caller, request);
+                })
                 .with(RouteFlag.NAMESPACED);
     }
 
@@ -142,9 +118,7 @@ final class AuthMethodEndpoint {
     }
 
     private static Object found(@Nullable Object row, String kind) {
-        return row == null
-                ? ApiResponse.text(404, "Requested " + kind + " does not exist: ACL not found")
-                : row;
+        return row == null ? ApiResponse.text(404, "Requested " + kind + " does not exist: ACL not found") : row;
     }
 
     /** Returns an auth method. A password in its JWKSURL requires {@code acl:write}. */
@@ -176,49 +150,43 @@ final class AuthMethodEndpoint {
 
     private AuthMethod putMethod(State state, ServerRequest request) {
         rejectUnsupported(request.body());
-        AuthMethod given =
-                RequestBodyDecoder.read(request.body(), body -> body.record(AuthMethod.class));
+        AuthMethod given = RequestBodyDecoder.read(request.body(), body -> body.record(AuthMethod.class));
         String name = request.name().isEmpty() ? given.name() : request.name();
         if (!given.name().isEmpty() && !given.name().equalsIgnoreCase(name)) {
-            throw ApiException.badRequest(
-                    "Bad request: AuthMethod Name in URL and payload do not match");
+            throw ApiException.badRequest("Bad request: AuthMethod Name in URL and payload do not match");
         }
         AuthMethod existing = AuthMethodTables.method(state, name);
-        AuthMethod method =
-                existing == null
-                        ? given.withNameAndType(name, given.type())
-                        : given.withNameAndType(existing.name(), existing.type());
+        AuthMethod method = existing == null
+                ? given.withNameAndType(name, given.type())
+                : given.withNameAndType(existing.name(), existing.type());
         AuthMethodValidator.validate(method);
         requireLocalityAllowed(server, method);
         return server.requestProposer().propose(new AuthMethodOp.PutMethod(method));
     }
 
     /**
-     * Rejects an unsupported type or key source with a specific error. Without this check, the
-     * request would fail with a generic unknown-field error.
+     * Rejects an unsupported type or key source with a specific error. Without this check, the request would fail with
+     * a generic unknown-field error.
      */
     private static void rejectUnsupported(byte[] json) {
-        RequestBodyDecoder.read(
-                json,
-                body -> {
-                    String type = body.text("Type");
-                    if (!type.isEmpty()) {
-                        AuthMethodValidator.requireSupportedType(type);
-                    }
-                    JsonNode config = body.optional("Config", JsonNode.class);
-                    if (config != null && config.has("OIDCDiscoveryURL")) {
-                        throw ApiException.rejected(
-                                "Invalid Auth Method: OIDCDiscoveryURL is not supported; set JWKSURL to the provider's jwks_uri, and BoundIssuer to its issuer");
-                    }
-                    body.ignoreRest();
-                    return type;
-                });
+        RequestBodyDecoder.read(json, body -> {
+            String type = body.text("Type");
+            if (!type.isEmpty()) {
+                AuthMethodValidator.requireSupportedType(type);
+            }
+            JsonNode config = body.optional("Config", JsonNode.class);
+            if (config != null && config.has("OIDCDiscoveryURL")) {
+                throw ApiException.rejected(
+                        "Invalid Auth Method: OIDCDiscoveryURL is not supported; set JWKSURL to the provider's jwks_uri, and BoundIssuer to its issuer");
+            }
+            body.ignoreRest();
+            return type;
+        });
     }
 
     /**
-     * Deletes an auth method. If the auth method does not exist, the request succeeds without
-     * proposing a Raft command. Proposing one could needlessly raise the feature level that the
-     * cluster requires.
+     * Deletes an auth method. If the auth method does not exist, the request succeeds without proposing a Raft command.
+     * Proposing one could needlessly raise the feature level that the cluster requires.
      */
     private boolean deleteMethod(State state, ServerRequest request) {
         String name = request.name("auth method name");
@@ -227,8 +195,7 @@ final class AuthMethodEndpoint {
     }
 
     private BindingRule putRule(State state, ServerRequest request) {
-        BindingRule given =
-                RequestBodyDecoder.read(request.body(), body -> body.record(BindingRule.class));
+        BindingRule given = RequestBodyDecoder.read(request.body(), body -> body.record(BindingRule.class));
         boolean create = request.name().isEmpty();
         if (!given.id().isEmpty() && !given.id().equalsIgnoreCase(request.name())) {
             throw ApiException.badRequest(
@@ -236,10 +203,9 @@ final class AuthMethodEndpoint {
                             ? "Bad request: Cannot specify the ID when creating a new binding rule"
                             : "Bad request: BindingRule ID in URL and payload do not match");
         }
-        BindingRule rule =
-                create
-                        ? given.withIdAndMethod(UUID.randomUUID().toString(), given.authMethod())
-                        : replacement(state, request.name(), given);
+        BindingRule rule = create
+                ? given.withIdAndMethod(UUID.randomUUID().toString(), given.authMethod())
+                : replacement(state, request.name(), given);
         AuthMethod method = AuthMethodTables.method(state, rule.authMethod());
         if (method == null) {
             throw AuthMethodOp.PutRule.unknownMethod(rule.authMethod());
@@ -253,8 +219,7 @@ final class AuthMethodEndpoint {
         if (existing == null) {
             throw AuthMethodOp.PutRule.unknownRule(id);
         }
-        if (!given.authMethod().isEmpty()
-                && !given.authMethod().equalsIgnoreCase(existing.authMethod())) {
+        if (!given.authMethod().isEmpty() && !given.authMethod().equalsIgnoreCase(existing.authMethod())) {
             throw ApiException.rejected("the AuthMethod field of a Binding Rule is immutable");
         }
         return given.withIdAndMethod(existing.id(), existing.authMethod());

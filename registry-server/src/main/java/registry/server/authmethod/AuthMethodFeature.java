@@ -13,10 +13,8 @@ import registry.server.state.ResultType;
 
 /** JWT auth methods, binding rules, login and logout. */
 public final class AuthMethodFeature implements Feature {
-    private static final ResultType<AuthMethod> METHOD =
-            new ResultType.AsJson<>("AuthMethod", AuthMethod.class);
-    private static final ResultType<BindingRule> RULE =
-            new ResultType.AsJson<>("BindingRule", BindingRule.class);
+    private static final ResultType<AuthMethod> METHOD = new ResultType.AsJson<>("AuthMethod", AuthMethod.class);
+    private static final ResultType<BindingRule> RULE = new ResultType.AsJson<>("BindingRule", BindingRule.class);
 
     @Override
     public int featureLevel() {
@@ -33,11 +31,9 @@ public final class AuthMethodFeature implements Feature {
     @Override
     public List<CommandType<?>> commands() {
         return List.of(
-                CommandType.of(70, AuthMethodOp.PutMethod.class, METHOD)
-                        .sinceLevel(AUTH_METHOD_LEVEL),
+                CommandType.of(70, AuthMethodOp.PutMethod.class, METHOD).sinceLevel(AUTH_METHOD_LEVEL),
                 CommandType.of(71, AuthMethodOp.PutRule.class, RULE).sinceLevel(AUTH_METHOD_LEVEL),
-                CommandType.of(72, AuthMethodOp.Login.class, ResultType.STRING)
-                        .sinceLevel(AUTH_METHOD_LEVEL),
+                CommandType.of(72, AuthMethodOp.Login.class, ResultType.STRING).sinceLevel(AUTH_METHOD_LEVEL),
                 CommandType.of(73, AuthMethodOp.DeleteRule.class, ResultType.BOOLEAN)
                         .sinceLevel(AUTH_METHOD_LEVEL),
                 CommandType.of(74, AuthMethodOp.DeleteMethod.class, ResultType.BOOLEAN)

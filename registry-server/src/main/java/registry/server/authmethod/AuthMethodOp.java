@@ -28,8 +28,7 @@ public sealed interface AuthMethodOp<R> extends Op<R> {
     }
 
     /**
-     * A command that deletes an auth method, its binding rules, and the tokens that were created by
-     * logging in with it.
+     * A command that deletes an auth method, its binding rules, and the tokens that were created by logging in with it.
      */
     record DeleteMethod(String name) implements AuthMethodOp<Boolean> {
         @Override
@@ -83,22 +82,20 @@ public sealed interface AuthMethodOp<R> extends Op<R> {
     /**
      * A command that creates the token for a verified login. It returns the token as JSON.
      *
-     * <p>The accessor IDs of all tokens created with the same JWT share their first {@link
-     * #JWT_PREFIX_LENGTH} characters. The tokens of one JWT can therefore be counted without an
-     * additional table. The number of tokens per JWT is limited, so that a replayed JWT cannot
-     * exhaust the token limit of the whole auth method.
+     * <p>The accessor IDs of all tokens created with the same JWT share their first {@link #JWT_PREFIX_LENGTH}
+     * characters. The tokens of one JWT can therefore be counted without an additional table. The number of tokens per
+     * JWT is limited, so that a replayed JWT cannot exhaust the token limit of the whole auth method.
      *
      * @param lifetimeMillis the time until the token expires, or 0 if it never expires
      * @param methodIndex the modify index of the auth method that verified the JWT
      */
-    record Login(AclToken token, long lifetimeMillis, long methodIndex)
-            implements AuthMethodOp<String> {
+    record Login(AclToken token, long lifetimeMillis, long methodIndex) implements AuthMethodOp<String> {
         static final int MAX_TOKENS_PER_METHOD = 20_000;
         static final int MAX_TOKENS_PER_JWT = 256;
 
         /**
-         * The number of leading characters of an accessor ID that are derived from the JWT. These
-         * characters are the first two groups of the UUID.
+         * The number of leading characters of an accessor ID that are derived from the JWT. These characters are the
+         * first two groups of the UUID.
          */
         static final int JWT_PREFIX_LENGTH = 13;
 
@@ -109,15 +106,14 @@ public sealed interface AuthMethodOp<R> extends Op<R> {
         }
 
         /**
-         * Throws an {@link ApiException} if the auth method has been changed or deleted since it
-         * verified the JWT, or if the auth method or the JWT has reached its token limit.
+         * Throws an {@link ApiException} if the auth method has been changed or deleted since it verified the JWT, or
+         * if the auth method or the JWT has reached its token limit.
          */
         void requireAllowed(StateView state) {
             String name = token.authMethod();
             AuthMethod method = AuthMethodTables.method(state, name);
             if (method == null || method.modifyIndex() > methodIndex) {
-                throw ApiException.rejected(
-                        "auth method \"%s\" changed during the login; log in again", name);
+                throw ApiException.rejected("auth method \"%s\" changed during the login; log in again", name);
             }
             if (AclTables.loginTokenCount(state, name) >= MAX_TOKENS_PER_METHOD) {
                 throw limitReached("auth method \"" + name + '"', MAX_TOKENS_PER_METHOD);

@@ -13,14 +13,9 @@ import registry.api.duration.GoDuration;
 
 /** The validator that checks an auth method before it is stored. */
 public final class AuthMethodValidator {
-    /**
-     * The supported algorithms. All are asymmetric, so that a public key cannot be misused as an
-     * HMAC secret.
-     */
+    /** The supported algorithms. All are asymmetric, so that a public key cannot be misused as an HMAC secret. */
     private static final List<String> ALGORITHMS =
-            List.of(
-                    "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384",
-                    "ES512");
+            List.of("RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512");
 
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9_-]{1,128}");
     private static final Duration MIN_TOKEN_TTL = Duration.ofMinutes(1);
@@ -37,22 +32,17 @@ public final class AuthMethodValidator {
         }
         requireSupportedType(method.type());
         if (!List.of("", "local", "global").contains(method.tokenLocality())) {
-            throw invalid(
-                    "TokenLocality is \"%s\", but must be \"local\" or \"global\"",
-                    method.tokenLocality());
+            throw invalid("TokenLocality is \"%s\", but must be \"local\" or \"global\"", method.tokenLocality());
         }
         Duration ttl = method.maxTokenTtl();
         if (ttl != null && (ttl.compareTo(MIN_TOKEN_TTL) < 0 || ttl.compareTo(MAX_TOKEN_TTL) > 0)) {
-            throw invalid(
-                    "MaxTokenTTL is %s, but must be between 1m and 24h", GoDuration.format(ttl));
+            throw invalid("MaxTokenTTL is %s, but must be between 1m and 24h", GoDuration.format(ttl));
         }
         JwtConfig config = method.config();
         validateKeySource(config);
         for (String algorithm : config.algorithms()) {
             if (!ALGORITHMS.contains(algorithm)) {
-                throw invalid(
-                        "JWTSupportedAlgs contains \"%s\", but only %s are supported",
-                        algorithm, ALGORITHMS);
+                throw invalid("JWTSupportedAlgs contains \"%s\", but only %s are supported", algorithm, ALGORITHMS);
             }
         }
         validateMappings("ClaimMappings", config.claimMappings());
@@ -83,9 +73,7 @@ public final class AuthMethodValidator {
             try {
                 PemParser.certificates(config.jwksCaCert());
             } catch (GeneralSecurityException e) {
-                throw invalid(
-                        "JWKSCACert is not a PEM-encoded certificate: %s",
-                        String.valueOf(e.getMessage()));
+                throw invalid("JWKSCACert is not a PEM-encoded certificate: %s", String.valueOf(e.getMessage()));
             }
         }
     }
@@ -93,8 +81,7 @@ public final class AuthMethodValidator {
     private static boolean isHttpUrl(String url) {
         try {
             var uri = new URI(url);
-            return uri.getHost() != null
-                    && ("http".equals(uri.getScheme()) || "https".equals(uri.getScheme()));
+            return uri.getHost() != null && ("http".equals(uri.getScheme()) || "https".equals(uri.getScheme()));
         } catch (URISyntaxException e) {
             return false;
         }

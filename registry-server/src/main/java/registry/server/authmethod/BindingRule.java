@@ -6,13 +6,11 @@ import registry.api.AclGrants;
 import registry.server.state.Deterministic;
 
 /**
- * A rule that grants an identity, role or policy to the tokens that clients obtain by logging in
- * with an auth method.
+ * A rule that grants an identity, role or policy to the tokens that clients obtain by logging in with an auth method.
  *
  * @param selector a filter expression on the mapped JWT claims, or empty to match every login
  * @param bindType one of {@link Bindings#TYPES}
- * @param bindName the name of the identity, role or policy, which may contain {@code ${value.NAME}}
- *     placeholders
+ * @param bindName the name of the identity, role or policy, which may contain {@code ${value.NAME}} placeholders
  * @param bindVars the variables of a templated policy, which may contain placeholders
  */
 @Deterministic
@@ -28,27 +26,10 @@ public record BindingRule(
         long modifyIndex) {
     BindingRule withIdAndMethod(String newId, String method) {
         return new BindingRule(
-                newId,
-                description,
-                method,
-                selector,
-                bindType,
-                bindName,
-                bindVars,
-                createIndex,
-                modifyIndex);
+                newId, description, method, selector, bindType, bindName, bindVars, createIndex, modifyIndex);
     }
 
     BindingRule withIndexes(long created, long modified) {
-        return new BindingRule(
-                id,
-                description,
-                authMethod,
-                selector,
-                bindType,
-                bindName,
-                bindVars,
-                created,
-                modified);
+        return new BindingRule(id, description, authMethod, selector, bindType, bindName, bindVars, created, modified);
     }
 }

@@ -24,13 +24,11 @@ import registry.server.state.TableDef;
 /**
  * The permissions that binding rules grant to one login.
  *
- * <p>Claims are never parsed as selectors or placeholders. A claim is inserted into a name only if
- * it consists of ASCII letters, digits, hyphens and underscores, so it cannot alter the ACL rules
- * that are generated from that name.
+ * <p>Claims are never parsed as selectors or placeholders. A claim is inserted into a name only if it consists of ASCII
+ * letters, digits, hyphens and underscores, so it cannot alter the ACL rules that are generated from that name.
  */
 final class Bindings {
-    static final List<String> TYPES =
-            List.of("service", "node", "role", "policy", "templated-policy");
+    static final List<String> TYPES = List.of("service", "node", "role", "policy", "templated-policy");
 
     private static final Pattern PLACEHOLDER = Pattern.compile("\\$\\{\\s*value\\.([^}\\s]+)\\s*}");
     private static final Pattern SAFE_CLAIM = Pattern.compile("[A-Za-z0-9_-]{1,256}");
@@ -50,11 +48,9 @@ final class Bindings {
     }
 
     /**
-     * Evaluates the binding rules of an auth method and returns the permissions that they grant to
-     * {@code identity}.
+     * Evaluates the binding rules of an auth method and returns the permissions that they grant to {@code identity}.
      *
-     * @throws ApiException of kind {@code FORBIDDEN} if the rules grant nothing or a claim yields
-     *     an invalid name
+     * @throws ApiException of kind {@code FORBIDDEN} if the rules grant nothing or a claim yields an invalid name
      */
     static Bindings evaluate(StateView state, String datacenter, String method, Identity identity) {
         var bindings = new Bindings(state, datacenter);
@@ -75,14 +71,13 @@ final class Bindings {
     }
 
     /**
-     * Throws an {@link ApiException} if a binding rule is malformed or has a placeholder that the
-     * auth method's {@code ClaimMappings} do not define.
+     * Throws an {@link ApiException} if a binding rule is malformed or has a placeholder that the auth method's
+     * {@code ClaimMappings} do not define.
      */
     static void validate(StateView state, String datacenter, BindingRule rule, JwtConfig config) {
         try {
             if (!TYPES.contains(rule.bindType())) {
-                throw ApiException.rejected(
-                        "BindType is \"%s\", but must be one of %s", rule.bindType(), TYPES);
+                throw ApiException.rejected("BindType is \"%s\", but must be one of %s", rule.bindType(), TYPES);
             }
             if (rule.bindVars() != null && !rule.bindType().equals("templated-policy")) {
                 throw ApiException.rejected("BindVars requires the BindType \"templated-policy\"");
@@ -95,8 +90,7 @@ final class Bindings {
                 throw ApiException.rejected(
                         "%s \"%s\" uses a ${value.NAME} placeholder that is not defined in the "
                                 + "auth method's ClaimMappings",
-                        name == null ? "BindName" : "BindVars",
-                        name == null ? rule.bindName() : variable(rule));
+                        name == null ? "BindName" : "BindVars", name == null ? rule.bindName() : variable(rule));
             }
             if (!LINK_NAME.matcher(name).matches()) {
                 throw ApiException.rejected(
@@ -117,11 +111,7 @@ final class Bindings {
     }
 
     AclGrants grants() {
-        return new AclGrants(
-                List.copyOf(policies),
-                List.copyOf(services),
-                List.copyOf(nodes),
-                List.copyOf(templates));
+        return new AclGrants(List.copyOf(policies), List.copyOf(services), List.copyOf(nodes), List.copyOf(templates));
     }
 
     /** Applies a rule, unless it refers to a missing claim, role or policy. */
@@ -149,15 +139,15 @@ final class Bindings {
                 var variables = variable.isEmpty() ? null : new AclGrants.Variables(variable);
                 templates.add(new TemplatedPolicy(name, variables, List.of()));
             }
-            default ->
-                    throw Denials.of("binding rule " + rule.id() + " has an unsupported BindType");
+            default -> throw Denials.of("binding rule " + rule.id() + " has an unsupported BindType");
         }
     }
 
     private <R> List<Link> linksTo(TableDef<R> table, String name) {
         List<Link> links = new ArrayList<>();
-        for (String id :
-                state.table(table).group(table.secondaryIndexes().getFirst(), name).keySet()) {
+        for (String id : state.table(table)
+                .group(table.secondaryIndexes().getFirst(), name)
+                .keySet()) {
             links.add(new Link(id, ""));
         }
         return links;
@@ -168,8 +158,8 @@ final class Bindings {
     }
 
     /**
-     * Replaces each placeholder with the lowercase value of its claim, as Consul does. Returns null
-     * if a claim is missing.
+     * Replaces each placeholder with the lowercase value of its claim, as Consul does. Returns null if a claim is
+     * missing.
      */
     private static @Nullable String interpolate(String template, Map<String, String> values) {
         var result = new StringBuilder();
@@ -180,11 +170,10 @@ final class Bindings {
                 return null;
             }
             if (!SAFE_CLAIM.matcher(value).matches()) {
-                throw Denials.of(
-                        "the JWT claim for ${value."
-                                + placeholder.group(1)
-                                + "} is not a valid name: it must consist of 1 to 256 letters,"
-                                + " digits, hyphens or underscores");
+                throw Denials.of("the JWT claim for ${value."
+                        + placeholder.group(1)
+                        + "} is not a valid name: it must consist of 1 to 256 letters,"
+                        + " digits, hyphens or underscores");
             }
             placeholder.appendReplacement(result, value.toLowerCase(Locale.ROOT));
         }

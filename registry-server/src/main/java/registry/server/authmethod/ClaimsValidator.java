@@ -8,9 +8,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The validator for the issuer, audience and validity period of a JWT (RFC 7519, section 4.1). As
- * in Consul, if the JWT states only one end of its validity period, the other end is derived from a
- * configurable leeway.
+ * The validator for the issuer, audience and validity period of a JWT (RFC 7519, section 4.1). As in Consul, if the JWT
+ * states only one end of its validity period, the other end is derived from a configurable leeway.
  */
 final class ClaimsValidator {
     private static final Duration DEFAULT_LEEWAY = Duration.ofSeconds(150);
@@ -19,8 +18,8 @@ final class ClaimsValidator {
     private ClaimsValidator() {}
 
     /**
-     * Throws a FORBIDDEN {@link registry.api.ApiException} if the issuer or audience does not match
-     * the configuration, or if the JWT is not valid at {@code now}.
+     * Throws a FORBIDDEN {@link registry.api.ApiException} if the issuer or audience does not match the configuration,
+     * or if the JWT is not valid at {@code now}.
      */
     static void validate(JwtConfig config, JsonNode claims, Instant now) {
         if (!config.boundIssuer().isEmpty()
@@ -32,27 +31,24 @@ final class ClaimsValidator {
     }
 
     /**
-     * Rejects a JWT unless one of its audiences is in {@code BoundAudiences}. This keeps a JWT that
-     * was issued for another service from being used to log in. If {@code BoundAudiences} is empty,
-     * only a JWT without an audience is accepted.
+     * Rejects a JWT unless one of its audiences is in {@code BoundAudiences}. This keeps a JWT that was issued for
+     * another service from being used to log in. If {@code BoundAudiences} is empty, only a JWT without an audience is
+     * accepted.
      */
     private static void validateAudience(List<String> bound, JsonNode claim) {
-        List<JsonNode> audiences =
-                (claim.isArray() ? claim.valueStream() : Stream.of(claim))
-                        .filter(audience -> !audience.isMissingNode())
-                        .toList();
+        List<JsonNode> audiences = (claim.isArray() ? claim.valueStream() : Stream.of(claim))
+                .filter(audience -> !audience.isMissingNode())
+                .toList();
         boolean matches =
-                audiences.stream()
-                        .anyMatch(audience ->
-                                audience.isTextual() && bound.contains(audience.textValue()));
+                audiences.stream().anyMatch(audience -> audience.isTextual() && bound.contains(audience.textValue()));
         if (!matches && !(bound.isEmpty() && audiences.isEmpty())) {
             throw Denials.of("the JWT's audience (aud) does not match BoundAudiences");
         }
     }
 
     /**
-     * Rejects a JWT that has expired or is not valid yet. The calculation uses floating point,
-     * because JWT dates may be fractional or large enough to overflow an integer.
+     * Rejects a JWT that has expired or is not valid yet. The calculation uses floating point, because JWT dates may be
+     * fractional or large enough to overflow an integer.
      */
     private static void validatePeriod(JwtConfig config, JsonNode claims, double now) {
         double issued = date(claims, "iat");
@@ -61,8 +57,7 @@ final class ClaimsValidator {
         double start = Math.max(issued, notBefore);
         if (!claims.has("exp")) {
             if (start == 0) {
-                throw Denials.of(
-                        "the JWT has none of the claims iat, nbf and exp; at least one is required");
+                throw Denials.of("the JWT has none of the claims iat, nbf and exp; at least one is required");
             }
             expires = start + seconds(config.expirationLeeway(), DEFAULT_LEEWAY);
         } else if (start == 0) {
@@ -87,7 +82,6 @@ final class ClaimsValidator {
     }
 
     private static double seconds(@Nullable Duration configured, Duration fallback) {
-        return Math.max(
-                0, (configured == null || configured.isZero() ? fallback : configured).toSeconds());
+        return Math.max(0, (configured == null || configured.isZero() ? fallback : configured).toSeconds());
     }
 }

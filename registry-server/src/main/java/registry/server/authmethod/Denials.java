@@ -9,8 +9,8 @@ final class Denials {
     /**
      * Returns a 403 error.
      *
-     * @param reason the reason for the denial. It is shown to unauthenticated clients, so it must
-     *     not contain the expected issuer, audiences or key URL.
+     * @param reason the reason for the denial. It is shown to unauthenticated clients, so it must not contain the
+     *     expected issuer, audiences or key URL.
      */
     static ApiException of(String reason) {
         return new ApiException(ApiException.Kind.FORBIDDEN, "Permission denied: " + reason);

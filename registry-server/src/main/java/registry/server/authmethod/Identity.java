@@ -7,47 +7,42 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The mapped claims of a verified JWT, against which the selectors of binding rules are evaluated.
- * Claims that are missing from the JWT have no entry.
+ * The mapped claims of a verified JWT, against which the selectors of binding rules are evaluated. Claims that are
+ * missing from the JWT have no entry.
  */
 record Identity(
         @JsonProperty("value") Map<String, String> values,
         @JsonProperty("list") Map<String, List<String>> lists) {
     /**
-     * Returns the identity that results from applying an auth method's claim mappings to the claims
-     * of a JWT.
+     * Returns the identity that results from applying an auth method's claim mappings to the claims of a JWT.
      *
-     * @throws registry.api.ApiException of kind {@code FORBIDDEN} if a mapped claim, or an element
-     *     of a mapped list claim, is not a string, number or boolean
+     * @throws registry.api.ApiException of kind {@code FORBIDDEN} if a mapped claim, or an element of a mapped list
+     *     claim, is not a string, number or boolean
      */
     static Identity of(JwtConfig config, JsonNode claims) {
         var values = new HashMap<String, String>();
-        config.claimMappings()
-                .forEach((claim, target) -> {
-                    JsonNode value = find(claims, claim);
-                    if (isPresent(value)) {
-                        values.put(target, scalar(claim, value));
-                    }
-                });
+        config.claimMappings().forEach((claim, target) -> {
+            JsonNode value = find(claims, claim);
+            if (isPresent(value)) {
+                values.put(target, scalar(claim, value));
+            }
+        });
         var lists = new HashMap<String, List<String>>();
-        config.listClaimMappings()
-                .forEach((claim, target) -> {
-                    JsonNode value = find(claims, claim);
-                    if (value.isArray()) {
-                        lists.put(
-                                target,
-                                value.valueStream().map(each -> scalar(claim, each)).toList());
-                    } else if (isPresent(value)) {
-                        lists.put(target, List.of(scalar(claim, value)));
-                    }
-                });
+        config.listClaimMappings().forEach((claim, target) -> {
+            JsonNode value = find(claims, claim);
+            if (value.isArray()) {
+                lists.put(
+                        target,
+                        value.valueStream().map(each -> scalar(claim, each)).toList());
+            } else if (isPresent(value)) {
+                lists.put(target, List.of(scalar(claim, value)));
+            }
+        });
         return new Identity(values, lists);
     }
 
     private static JsonNode find(JsonNode claims, String nameOrPointer) {
-        return nameOrPointer.startsWith("/")
-                ? claims.at(nameOrPointer)
-                : claims.path(nameOrPointer);
+        return nameOrPointer.startsWith("/") ? claims.at(nameOrPointer) : claims.path(nameOrPointer);
     }
 
     private static boolean isPresent(JsonNode value) {

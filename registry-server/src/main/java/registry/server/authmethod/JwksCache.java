@@ -41,14 +41,13 @@ import registry.common.tls.TlsFiles;
  * A cache of the keys at an auth method's JWKS URL. Thread-safe.
  *
  * <ol>
- *   <li>{@link #refresh} fetches the keys in the background every {@link #REFRESH_INTERVAL}, so a
- *       withdrawn key stops working. If that fails, the keys remain usable until they reach {@link
- *       #MAX_KEY_AGE}.
- *   <li>A login fetches the keys itself only if no cached key verifies its JWT, so key rotation
- *       needs no operator action.
- *   <li>Fetches are limited, because unauthenticated clients can trigger them. Only one runs at a
- *       time, at least {@link #MIN_FETCH_INTERVAL} after the previous one. The duration of a fetch,
- *       the response size and the number of waiting logins are also bounded.
+ *   <li>{@link #refresh} fetches the keys in the background every {@link #REFRESH_INTERVAL}, so a withdrawn key stops
+ *       working. If that fails, the keys remain usable until they reach {@link #MAX_KEY_AGE}.
+ *   <li>A login fetches the keys itself only if no cached key verifies its JWT, so key rotation needs no operator
+ *       action.
+ *   <li>Fetches are limited, because unauthenticated clients can trigger them. Only one runs at a time, at least
+ *       {@link #MIN_FETCH_INTERVAL} after the previous one. The duration of a fetch, the response size and the number
+ *       of waiting logins are also bounded.
  * </ol>
  */
 final class JwksCache {
@@ -88,8 +87,7 @@ final class JwksCache {
     }
 
     /**
-     * Returns whether {@code test} accepts any key that matches the JWS header. May block while it
-     * fetches the keys.
+     * Returns whether {@code test} accepts any key that matches the JWS header. May block while it fetches the keys.
      *
      * @throws ApiException if no keys are available, or too many logins are waiting for them
      */
@@ -112,9 +110,7 @@ final class JwksCache {
     private static boolean anyMatch(Fetched fetched, JWSHeader header, Predicate<PublicKey> test) {
         JWKMatcher matcher = JWKMatcher.forJWSHeader(header);
         for (JWK key : fetched.keys()) {
-            if (matcher != null
-                    && matcher.matches(key)
-                    && key instanceof AsymmetricJWK asymmetric) {
+            if (matcher != null && matcher.matches(key) && key instanceof AsymmetricJWK asymmetric) {
                 try {
                     PublicKey publicKey = asymmetric.toPublicKey();
                     if (PemParser.isAcceptable(publicKey) && test.test(publicKey)) {
@@ -137,8 +133,7 @@ final class JwksCache {
     private void awaitFetch() throws InterruptedException {
         if (!waitingLogins.tryAcquire()) {
             throw new ApiException(
-                    ApiException.Kind.OVERLOADED,
-                    "too many logins are waiting for signing keys, try again later");
+                    ApiException.Kind.OVERLOADED, "too many logins are waiting for signing keys, try again later");
         }
         try {
             fetchUnlessAttemptedWithin(MIN_FETCH_INTERVAL);
@@ -178,21 +173,14 @@ final class JwksCache {
     }
 
     private String download()
-            throws IOException,
-                    GeneralSecurityException,
-                    InterruptedException,
-                    ExecutionException,
-                    TimeoutException {
-        var request = HttpRequest.newBuilder(URI.create(method.config().jwksUrl())).build();
-        HttpClient client =
-                JdkHttpClients.forServer(request.uri(), sslContext(), ProxyEnvironment.SYSTEM);
+            throws IOException, GeneralSecurityException, InterruptedException, ExecutionException, TimeoutException {
+        var request =
+                HttpRequest.newBuilder(URI.create(method.config().jwksUrl())).build();
+        HttpClient client = JdkHttpClients.forServer(request.uri(), sslContext(), ProxyEnvironment.SYSTEM);
         try {
-            HttpResponse<String> response =
-                    client.sendAsync(
-                                    request,
-                                    BodyHandlers.limiting(
-                                            BodyHandlers.ofString(), MAX_RESPONSE_BYTES))
-                            .get(FETCH_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+            HttpResponse<String> response = client.sendAsync(
+                            request, BodyHandlers.limiting(BodyHandlers.ofString(), MAX_RESPONSE_BYTES))
+                    .get(FETCH_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
             if (response.statusCode() != 200) {
                 throw new IOException("unexpected HTTP status " + response.statusCode());
             }
@@ -205,7 +193,10 @@ final class JwksCache {
     private SSLContext sslContext() throws GeneralSecurityException, IOException {
         String caCert = method.config().jwksCaCert();
         if (caCert.isEmpty()) {
-            return TlsFiles.NONE.orSystemCas().load(TlsFiles.Trust.CA_OR_RUNTIME).context();
+            return TlsFiles.NONE
+                    .orSystemCas()
+                    .load(TlsFiles.Trust.CA_OR_RUNTIME)
+                    .context();
         }
         KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
         trusted.load(null, null);

@@ -8,22 +8,21 @@ import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The {@code Config} of a JWT auth method, with the fields of Consul's {@code jwt} type. For each
- * leeway setting, null or zero selects the default, and a negative value means no leeway.
+ * The {@code Config} of a JWT auth method, with the fields of Consul's {@code jwt} type. For each leeway setting, null
+ * or zero selects the default, and a negative value means no leeway.
  *
- * @param publicKeys the PEM-encoded public keys, or an empty list if the keys come from {@code
- *     jwksUrl}
- * @param jwksCaCert the PEM-encoded CA certificates that are trusted for {@code jwksUrl}, or an
- *     empty string to use the system's CAs
+ * @param publicKeys the PEM-encoded public keys, or an empty list if the keys come from {@code jwksUrl}
+ * @param jwksCaCert the PEM-encoded CA certificates that are trusted for {@code jwksUrl}, or an empty string to use the
+ *     system's CAs
  * @param algorithms the accepted signature algorithms, or an empty list to accept only RS256
- * @param claimMappings maps a claim name or JSON pointer to a name that binding rules can refer to
- *     as {@code value.NAME}
- * @param listClaimMappings maps a claim name or JSON pointer to a name that binding rules can refer
- *     to as {@code list.NAME}
- * @param expirationLeeway how long a JWT without {@code exp} remains valid after its {@code iat} or
- *     {@code nbf} time, whichever is later
- * @param notBeforeLeeway how long before its {@code exp} time a JWT becomes valid if it has neither
- *     {@code nbf} nor {@code iat}
+ * @param claimMappings maps a claim name or JSON pointer to a name that binding rules can refer to as
+ *     {@code value.NAME}
+ * @param listClaimMappings maps a claim name or JSON pointer to a name that binding rules can refer to as
+ *     {@code list.NAME}
+ * @param expirationLeeway how long a JWT without {@code exp} remains valid after its {@code iat} or {@code nbf} time,
+ *     whichever is later
+ * @param notBeforeLeeway how long before its {@code exp} time a JWT becomes valid if it has neither {@code nbf} nor
+ *     {@code iat}
  */
 @JsonInclude(JsonInclude.Include.NON_EMPTY)
 public record JwtConfig(

@@ -19,15 +19,15 @@ import registry.common.util.Sha256;
 /**
  * Verifies JWTs for one configuration of an auth method. Thread-safe.
  *
- * <p>Keys come only from the configuration: the headers {@code jwk}, {@code jku}, {@code x5c} and
- * {@code x5u} are ignored. The payload is parsed only after its signature has been verified.
+ * <p>Keys come only from the configuration: the headers {@code jwk}, {@code jku}, {@code x5c} and {@code x5u} are
+ * ignored. The payload is parsed only after its signature has been verified.
  */
 final class JwtVerifier {
     /**
      * A verified JWT.
      *
-     * @param digest the hexadecimal SHA-256 digest of the JWT's header and payload. The signature
-     *     is excluded because anyone can re-encode a signature without invalidating it.
+     * @param digest the hexadecimal SHA-256 digest of the JWT's header and payload. The signature is excluded because
+     *     anyone can re-encode a signature without invalidating it.
      */
     record Verified(JsonNode claims, String digest) {}
 
@@ -44,8 +44,7 @@ final class JwtVerifier {
             try {
                 staticKeys.add(PemParser.publicKey(pem));
             } catch (GeneralSecurityException e) {
-                throw new ApiException(
-                        ApiException.Kind.REFUSED, "the auth method has an invalid public key", e);
+                throw new ApiException(ApiException.Kind.REFUSED, "the auth method has an invalid public key", e);
             }
         }
     }
@@ -68,17 +67,13 @@ final class JwtVerifier {
      */
     Verified verify(String jwt) throws InterruptedException {
         JWSObject signed = parse(jwt);
-        List<String> algorithms =
-                config.algorithms().isEmpty() ? List.of("RS256") : config.algorithms();
+        List<String> algorithms = config.algorithms().isEmpty() ? List.of("RS256") : config.algorithms();
         if (!algorithms.contains(signed.getHeader().getAlgorithm().getName())) {
-            throw Denials.of(
-                    "the JWT's algorithm (alg) is not in JWTSupportedAlgs, which defaults to "
-                            + "RS256");
+            throw Denials.of("the JWT's algorithm (alg) is not in JWTSupportedAlgs, which defaults to " + "RS256");
         }
-        boolean isAuthentic =
-                jwks == null
-                        ? staticKeys.stream().anyMatch(key -> isSignedBy(signed, key))
-                        : jwks.anyMatch(signed.getHeader(), key -> isSignedBy(signed, key));
+        boolean isAuthentic = jwks == null
+                ? staticKeys.stream().anyMatch(key -> isSignedBy(signed, key))
+                : jwks.anyMatch(signed.getHeader(), key -> isSignedBy(signed, key));
         if (!isAuthentic) {
             throw Denials.of("none of the auth method's keys verifies the JWT's signature");
         }

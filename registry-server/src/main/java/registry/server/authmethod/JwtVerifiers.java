@@ -12,8 +12,8 @@ import registry.server.state.State;
 import registry.server.state.StateStore;
 
 /**
- * The verifiers of all auth methods. Every server keeps their keys current in the background, so
- * that the first login on a new leader does not wait for a fetch. Thread-safe.
+ * The verifiers of all auth methods. Every server keeps their keys current in the background, so that the first login
+ * on a new leader does not wait for a fetch. Thread-safe.
  */
 final class JwtVerifiers implements AutoCloseable {
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
@@ -32,8 +32,7 @@ final class JwtVerifiers implements AutoCloseable {
     }
 
     static JwtVerifiers of(ServerContext server) {
-        return server.components()
-                .get(JwtVerifiers.class, () -> new JwtVerifiers(server.store(), server.clock()));
+        return server.components().get(JwtVerifiers.class, () -> new JwtVerifiers(server.store(), server.clock()));
     }
 
     void start() {
@@ -41,13 +40,11 @@ final class JwtVerifiers implements AutoCloseable {
     }
 
     JwtVerifier get(AuthMethod method) {
-        return Objects.requireNonNull(
-                verifiers.compute(
-                        Keys.fold(method.name()),
-                        (_, cached) ->
-                                cached != null && cached.config().equals(method.config())
-                                        ? cached
-                                        : new JwtVerifier(method, clock)));
+        return Objects.requireNonNull(verifiers.compute(
+                Keys.fold(method.name()),
+                (_, cached) -> cached != null && cached.config().equals(method.config())
+                        ? cached
+                        : new JwtVerifier(method, clock)));
     }
 
     private Duration refreshKeys() throws InterruptedException {

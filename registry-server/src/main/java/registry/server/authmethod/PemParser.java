@@ -31,13 +31,11 @@ final class PemParser {
 
     /** Returns the key in a {@code PUBLIC KEY} or {@code CERTIFICATE} block. */
     static PublicKey publicKey(String pem) throws GeneralSecurityException {
-        PublicKey key =
-                pem.contains("-----BEGIN CERTIFICATE-----")
-                        ? certificates(pem).getFirst().getPublicKey()
-                        : decodePublicKey(pem);
+        PublicKey key = pem.contains("-----BEGIN CERTIFICATE-----")
+                ? certificates(pem).getFirst().getPublicKey()
+                : decodePublicKey(pem);
         if (!isAcceptable(key)) {
-            throw new InvalidKeyException(
-                    "expected an ECDSA key, or an RSA key of at least 2048 bits");
+            throw new InvalidKeyException("expected an ECDSA key, or an RSA key of at least 2048 bits");
         }
         return key;
     }
@@ -45,8 +43,7 @@ final class PemParser {
     /** Returns whether a key has a supported type and is long enough. */
     static boolean isAcceptable(PublicKey key) {
         return key instanceof ECPublicKey
-                || (key instanceof RSAPublicKey rsa
-                        && rsa.getModulus().bitLength() >= MIN_RSA_BITS);
+                || (key instanceof RSAPublicKey rsa && rsa.getModulus().bitLength() >= MIN_RSA_BITS);
     }
 
     /** Parses all certificates in a PEM string. Throws if the string contains none. */

@@ -32,12 +32,11 @@ public final class AutopilotFeature implements Feature {
         return server.components()
                 .get(
                         AutopilotHealthMonitor.class,
-                        () ->
-                                new AutopilotHealthMonitor(
-                                        server.store(),
-                                        server.consensus(),
-                                        server.members(),
-                                        server.config().options().autopilot(),
-                                        server.clock()));
+                        () -> new AutopilotHealthMonitor(
+                                server.store(),
+                                server.consensus(),
+                                server.members(),
+                                server.config().options().autopilot(),
+                                server.clock()));
     }
 }

@@ -13,10 +13,10 @@ public record AutopilotHealth(boolean healthy, int failureTolerance, List<Server
     /**
      * The health of one server.
      *
-     * @param status the gossip state in lowercase, such as {@code alive} or {@code failed}, or
-     *     {@code none} if the server is not a gossip member
-     * @param stableSince the time of the last health change, in RFC 3339 format, or {@code
-     *     0001-01-01T00:00:00Z} if the server has not been seen healthy yet
+     * @param status the gossip state in lowercase, such as {@code alive} or {@code failed}, or {@code none} if the
+     *     server is not a gossip member
+     * @param stableSince the time of the last health change, in RFC 3339 format, or {@code 0001-01-01T00:00:00Z} if the
+     *     server has not been seen healthy yet
      */
     public record ServerHealth(
             String id,

@@ -24,17 +24,13 @@ import registry.server.raft.ReplicatedLog;
 import registry.server.state.StateStore;
 
 /**
- * The leader task that evaluates the Autopilot health of each server and passes the current
- * Autopilot configuration to {@link Consensus}. This class is thread-safe and does no I/O while
- * holding its lock.
+ * The leader task that evaluates the Autopilot health of each server and passes the current Autopilot configuration to
+ * {@link Consensus}. This class is thread-safe and does no I/O while holding its lock.
  */
 public final class AutopilotHealthMonitor {
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
 
-    /**
-     * The {@code LastContact} value that is reported for a server that has not responded to this
-     * leader.
-     */
+    /** The {@code LastContact} value that is reported for a server that has not responded to this leader. */
     private static final Duration UNKNOWN_CONTACT = Duration.ofNanos(-1);
 
     private static final Instant NEVER = Instant.parse("0001-01-01T00:00:00Z");
@@ -57,11 +53,7 @@ public final class AutopilotHealthMonitor {
      * @param clock the source of the reported {@code StableSince} timestamps
      */
     public AutopilotHealthMonitor(
-            StateStore store,
-            Consensus consensus,
-            MembershipView members,
-            AutopilotConfig initial,
-            Clock clock) {
+            StateStore store, Consensus consensus, MembershipView members, AutopilotConfig initial, Clock clock) {
         this.store = store;
         this.consensus = consensus;
         this.members = members;
@@ -69,9 +61,7 @@ public final class AutopilotHealthMonitor {
         this.clock = clock;
     }
 
-    /**
-     * Returns the current Autopilot configuration. Its indexes are 0 if it has never been written.
-     */
+    /** Returns the current Autopilot configuration. Its indexes are 0 if it has never been written. */
     public AutopilotConfig config() {
         AutopilotConfig written = AutopilotTable.config(store.current());
         return written == null ? initial : written;
@@ -87,15 +77,13 @@ public final class AutopilotHealthMonitor {
         AutopilotConfig config = config();
         List<FollowerProgress> progress = new ArrayList<>(consensus.progress());
         progress.sort(Comparator.comparing(follower -> follower.peer().id()));
-        FollowerProgress leader =
-                progress.stream()
-                        .filter(follower -> follower.peer().leader())
-                        .findFirst()
-                        .orElse(null);
-        List<ServerHealth> servers =
-                progress.stream()
-                        .map(follower -> evaluateServer(follower, leader, config))
-                        .toList();
+        FollowerProgress leader = progress.stream()
+                .filter(follower -> follower.peer().leader())
+                .findFirst()
+                .orElse(null);
+        List<ServerHealth> servers = progress.stream()
+                .map(follower -> evaluateServer(follower, leader, config))
+                .toList();
         List<ServerHealth> voters = servers.stream().filter(ServerHealth::voter).toList();
         long healthyVoters = voters.stream().filter(ServerHealth::healthy).count();
         int failureTolerance = (int) healthyVoters - (voters.size() / 2 + 1);
@@ -108,17 +96,15 @@ public final class AutopilotHealthMonitor {
         Consensus.Peer peer = follower.peer();
         MembershipView.Peer member = members.member(peer.id());
         String status = member == null ? "none" : member.state().name().toLowerCase(Locale.ROOT);
-        boolean healthy =
-                leader != null
-                        && member != null
-                        && member.state() == MembershipView.State.ALIVE
-                        && !member.metadata().containsKey(MembershipView.DISK_STALLED)
-                        && (peer.leader()
-                                || (follower.responsive()
-                                        && follower.lastContactMillis()
-                                                <= config.lastContactThreshold().toMillis()
-                                        && follower.lastIndex() + config.maxTrailingLogs()
-                                                >= leader.lastIndex()));
+        boolean healthy = leader != null
+                && member != null
+                && member.state() == MembershipView.State.ALIVE
+                && !member.metadata().containsKey(MembershipView.DISK_STALLED)
+                && (peer.leader()
+                        || (follower.responsive()
+                                && follower.lastContactMillis()
+                                        <= config.lastContactThreshold().toMillis()
+                                && follower.lastIndex() + config.maxTrailingLogs() >= leader.lastIndex()));
         return new ServerHealth(
                 peer.id(),
                 peer.node(),

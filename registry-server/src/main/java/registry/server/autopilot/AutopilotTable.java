@@ -9,17 +9,14 @@ import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
-/**
- * The table that stores the Autopilot configuration. It has one row, or none before the first
- * write.
- */
+/** The table that stores the Autopilot configuration. It has one row, or none before the first write. */
 @Deterministic
 public final class AutopilotTable {
     private static final String KEY = "config";
 
-    public static final TableDef<AutopilotConfig> CONFIG =
-            TableDef.of("autopilot-config", AutopilotConfig.class, config -> KEY, List.of())
-                    .restoredBy((row, here, into) -> row.withIndexes(into.index(), into.index()));
+    public static final TableDef<AutopilotConfig> CONFIG = TableDef.of(
+                    "autopilot-config", AutopilotConfig.class, config -> KEY, List.of())
+            .restoredBy((row, here, into) -> row.withIndexes(into.index(), into.index()));
 
     private AutopilotTable() {}
 
@@ -31,8 +28,8 @@ public final class AutopilotTable {
     public enum Verb {
         SET,
         /**
-         * A check-and-set write. It succeeds only if the given index equals the row's {@code
-         * ModifyIndex}. If the row does not exist, the index must be 0.
+         * A check-and-set write. It succeeds only if the given index equals the row's {@code ModifyIndex}. If the row
+         * does not exist, the index must be 0.
          */
         CAS
     }
@@ -42,8 +39,7 @@ public final class AutopilotTable {
         @Override
         public Boolean apply(Tx tx) {
             AutopilotConfig existing = AutopilotTable.config(tx);
-            boolean shouldWrite =
-                    verb == Verb.SET || cas == (existing == null ? 0 : existing.modifyIndex());
+            boolean shouldWrite = verb == Verb.SET || cas == (existing == null ? 0 : existing.modifyIndex());
             if (shouldWrite) {
                 long createIndex = existing == null ? tx.index() : existing.createIndex();
                 tx.put(CONFIG, config.withIndexes(createIndex, tx.index()));

@@ -17,35 +17,31 @@ import registry.common.identity.MembershipView.State;
 import registry.server.raft.MemberChange;
 
 /**
- * The Autopilot rules by which the leader adds and removes servers. An instance is a snapshot of
- * the leader's view, and {@link #next} returns the changes for the first rule that applies:
+ * The Autopilot rules by which the leader adds and removes servers. An instance is a snapshot of the leader's view, and
+ * {@link #next} returns the changes for the first rule that applies:
  *
  * <ol>
  *   <li>A learner that is leaving or is no longer alive in gossip is removed.
  *   <li>A voter that has left is removed.
- *   <li>A dead voter is removed, unless that would leave fewer than three voters or fewer than
- *       {@code min_quorum}. A dead voter that cannot be removed stays until it is replaced, because
- *       it may return and be needed for a quorum.
+ *   <li>A dead voter is removed, unless that would leave fewer than three voters or fewer than {@code min_quorum}. A
+ *       dead voter that cannot be removed stays until it is replaced, because it may return and be needed for a quorum.
  *   <li>A new server is added as a learner, so that it can catch up without delaying commits.
- *   <li>A server that has returned with a wiped disk replaces its previous Raft ID as soon as it
- *       has caught up.
- *   <li>Any other learner is promoted after it has been caught up for the server stabilization
- *       time. It replaces a dead voter if there is one and {@code min_quorum} allows the removal.
- *       The promotion waits while a voter is unresponsive but may yet recover.
+ *   <li>A server that has returned with a wiped disk replaces its previous Raft ID as soon as it has caught up.
+ *   <li>Any other learner is promoted after it has been caught up for the server stabilization time. It replaces a dead
+ *       voter if there is one and {@code min_quorum} allows the removal. The promotion waits while a voter is
+ *       unresponsive but may yet recover.
  * </ol>
  *
- * <p>A voter is <em>dead</em> if it is not alive in gossip and has stopped responding to the
- * leader. It must have been unresponsive for the {@linkplain FailureTimeouts#restartTimeout restart
- * timeout} or the server stabilization time, whichever is longer. No voter counts as dead if {@code
- * cleanup_dead_servers} is disabled. Rules 2, 3 and 5 remove a voter only if the remaining
- * responsive voters form a quorum.
+ * <p>A voter is <em>dead</em> if it is not alive in gossip and has stopped responding to the leader. It must have been
+ * unresponsive for the {@linkplain FailureTimeouts#restartTimeout restart timeout} or the server stabilization time,
+ * whichever is longer. No voter counts as dead if {@code cleanup_dead_servers} is disabled. Rules 2, 3 and 5 remove a
+ * voter only if the remaining responsive voters form a quorum.
  *
  * @param self the leader's Raft ID
  * @param aliveVoters the voters that respond to the leader
  * @param leavers the servers that have notified the leader that they are leaving
  * @param sinceLastContact the time since each voter last responded to this leader
- * @param ready the responsive learners that have caught up, each with the time since it first
- *     caught up
+ * @param ready the responsive learners that have caught up, each with the time since it first caught up
  */
 public record VoterChangePlanner(
         String self,
@@ -57,23 +53,19 @@ public record VoterChangePlanner(
         Map<String, Duration> ready,
         AutopilotConfig autopilot,
         FailureTimeouts timeouts) {
-    /**
-     * The minimum number of voters that must remain when a dead voter is removed without a
-     * replacement.
-     */
+    /** The minimum number of voters that must remain when a dead voter is removed without a replacement. */
     private static final int MIN_VOTERS = 3;
 
     /** A server of this cluster other than the leader, with the state of its node in gossip. */
     public record Candidate(String raftId, String name, State state) {}
 
     /**
-     * Returns the next changes, or an empty list if none are needed. The changes must be applied in
-     * order. If one fails, the leader discards the rest and plans again.
+     * Returns the next changes, or an empty list if none are needed. The changes must be applied in order. If one
+     * fails, the leader discards the rest and plans again.
      *
      * @param belongsToNode tests whether a Raft ID belonged to the node with a given name
      */
-    public List<MemberChange> next(
-            Collection<Candidate> candidates, BiPredicate<String, String> belongsToNode) {
+    public List<MemberChange> next(Collection<Candidate> candidates, BiPredicate<String, String> belongsToNode) {
 
         Set<String> alive = new HashSet<>();
         Set<String> leaving = new HashSet<>();
@@ -81,9 +73,7 @@ public record VoterChangePlanner(
             String raftId = candidate.raftId();
             State state = candidate.state();
             if (leavers.contains(raftId)
-                    || (state != State.ALIVE
-                            && state != State.FAILED
-                            && !aliveVoters.contains(raftId))) {
+                    || (state != State.ALIVE && state != State.FAILED && !aliveVoters.contains(raftId))) {
                 // The server has notified the leader that it is leaving, or gossip reports that it
                 // is leaving or has left. The gossip report is ignored if the server is a voter
                 // that still responds to the leader.
@@ -104,8 +94,7 @@ public record VoterChangePlanner(
         }
         List<String> dead = deadVoters(alive);
         for (String voter : dead) {
-            if (voters.size() > Math.max(MIN_VOTERS, autopilot.minQuorum())
-                    && hasQuorumWithout(voter)) {
+            if (voters.size() > Math.max(MIN_VOTERS, autopilot.minQuorum()) && hasQuorumWithout(voter)) {
                 return List.of(new MemberChange.RemoveVoter(voter));
             }
         }
@@ -125,9 +114,7 @@ public record VoterChangePlanner(
             if (previousId.isPresent()) {
                 if (!aliveVoters.contains(previousId.get()) && hasQuorumWithout(previousId.get())) {
                     var remove = new MemberChange.RemoveVoter(previousId.get());
-                    return isVoter
-                            ? List.of(remove)
-                            : List.of(remove, new MemberChange.AddVoter(raftId));
+                    return isVoter ? List.of(remove) : List.of(remove, new MemberChange.AddVoter(raftId));
                 }
                 // The candidate's disk was wiped, but its previous Raft ID cannot be removed yet.
                 // This can happen after an election, because a new leader initially considers all
@@ -143,9 +130,9 @@ public record VoterChangePlanner(
     }
 
     /**
-     * Returns the changes that promote a learner. If there is a dead voter and {@code min_quorum}
-     * allows its removal, a second change removes it. The promotion comes first, so that the
-     * failure tolerance does not drop between the two changes.
+     * Returns the changes that promote a learner. If there is a dead voter and {@code min_quorum} allows its removal, a
+     * second change removes it. The promotion comes first, so that the failure tolerance does not drop between the two
+     * changes.
      */
     private List<MemberChange> promote(String learner, List<String> dead) {
         List<MemberChange> changes = new ArrayList<>();
@@ -157,27 +144,23 @@ public record VoterChangePlanner(
     }
 
     private boolean isStable(String learner) {
-        return ready.getOrDefault(learner, Duration.ZERO)
-                        .compareTo(autopilot.serverStabilizationTime())
-                >= 0;
+        return ready.getOrDefault(learner, Duration.ZERO).compareTo(autopilot.serverStabilizationTime()) >= 0;
     }
 
     /**
-     * Returns whether any voter is unresponsive but does not yet count as dead. Always returns
-     * false if {@code cleanup_dead_servers} is disabled.
+     * Returns whether any voter is unresponsive but does not yet count as dead. Always returns false if
+     * {@code cleanup_dead_servers} is disabled.
      *
-     * <p>Promotions are postponed while such a voter exists. Adding a voter without removing the
-     * failed one would enlarge the quorum, so the next failure could cause an outage.
+     * <p>Promotions are postponed while such a voter exists. Adding a voter without removing the failed one would
+     * enlarge the quorum, so the next failure could cause an outage.
      */
     private boolean hasRecentlyUnresponsiveVoter() {
-        return autopilot.cleanupDeadServers()
-                && unresponsiveVoters().anyMatch(voter -> !hasTimedOut(voter));
+        return autopilot.cleanupDeadServers() && unresponsiveVoters().anyMatch(voter -> !hasTimedOut(voter));
     }
 
     /**
-     * Returns the voters that have timed out and are not in {@code alive}, starting with the one
-     * that has been unresponsive longest. The list is empty if {@code cleanup_dead_servers} is
-     * disabled.
+     * Returns the voters that have timed out and are not in {@code alive}, starting with the one that has been
+     * unresponsive longest. The list is empty if {@code cleanup_dead_servers} is disabled.
      */
     private List<String> deadVoters(Set<String> alive) {
         return unresponsiveVoters()
@@ -202,8 +185,8 @@ public record VoterChangePlanner(
     }
 
     /**
-     * Returns the candidate's previous Raft ID if that ID is still a voter but is no longer alive.
-     * Otherwise returns empty. A server gets a new Raft ID when its disk is wiped.
+     * Returns the candidate's previous Raft ID if that ID is still a voter but is no longer alive. Otherwise returns
+     * empty. A server gets a new Raft ID when its disk is wiped.
      */
     private Optional<String> findPreviousRaftId(
             Candidate candidate, Set<String> alive, BiPredicate<String, String> belongsToNode) {
@@ -218,8 +201,7 @@ public record VoterChangePlanner(
     }
 
     /** Returns whether the responsive voters would still form a quorum after a voter is removed. */
-    public static boolean hasQuorumWithout(
-            String voter, Set<String> voters, Set<String> aliveVoters) {
+    public static boolean hasQuorumWithout(String voter, Set<String> voters, Set<String> aliveVoters) {
         Set<String> remaining = new HashSet<>(voters);
         remaining.remove(voter);
         return remaining.stream().filter(aliveVoters::contains).count() > remaining.size() / 2;

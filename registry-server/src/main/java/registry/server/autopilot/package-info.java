@@ -1,7 +1,4 @@
-/**
- * Autopilot: its configuration, the servers' health, and the decision to promote or remove a
- * server.
- */
+/** Autopilot: its configuration, the servers' health, and the decision to promote or remove a server. */
 @NullMarked
 package registry.server.autopilot;
 

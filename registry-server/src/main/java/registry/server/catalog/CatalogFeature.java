@@ -30,10 +30,7 @@ public final class CatalogFeature implements Feature {
                         CatalogTable.NODES,
                         (caller, node) -> canRead(caller, node.node(), ""),
                         MemoryAccounting.untilFull()),
-                new TableSpec<>(
-                        CatalogTable.INSTANCES,
-                        CatalogFeature::visibleInstances,
-                        MemoryAccounting.untilFull()),
+                new TableSpec<>(CatalogTable.INSTANCES, CatalogFeature::visibleInstances, MemoryAccounting.untilFull()),
                 TableSpec.filtered(
                         CatalogTable.CHECKS,
                         (caller, check) -> canRead(caller, check.node(), check.serviceName()),
@@ -41,10 +38,9 @@ public final class CatalogFeature implements Feature {
                 TableSpec.filtered(
                         HealthHistoryTable.CHANGES,
                         // Whether there is a leader is public, as in /v1/status/leader.
-                        (caller, change) ->
-                                (change.checkId().equals(HealthChange.CLUSTER_LEADER)
-                                                && change.node().isEmpty())
-                                        || canRead(caller, change.node(), change.serviceName()),
+                        (caller, change) -> (change.checkId().equals(HealthChange.CLUSTER_LEADER)
+                                        && change.node().isEmpty())
+                                || canRead(caller, change.node(), change.serviceName()),
                         MemoryAccounting.exempt()));
     }
 
@@ -70,52 +66,46 @@ public final class CatalogFeature implements Feature {
     @Override
     public List<LeaderTask> leaderTasks(ServerContext server) {
         var lastTerm = new AtomicLong();
-        return List.of(
-                new LeaderTask(
-                        "elections",
-                        term -> {
-                            // The health summary treats frequent elections as a problem, so the
-                            // routine ones are not recorded: a single server elects itself at
-                            // every start, and a leader transfers leadership before it stops.
-                            if (lastTerm.get() != term
-                                    && server.consensus().peers().size() > 1
-                                    && !server.consensus().wasTransferred(term)) {
-                                server.internalProposer()
-                                        .propose(
-                                                new CatalogOp.RecordElection(
-                                                        server.config().nodeName(), term));
-                            }
-                            lastTerm.set(term);
-                            // This task only needs to run once per term. The leader loop runs
-                            // every task when a term starts, so any long interval will do.
-                            return Duration.ofHours(1);
-                        }));
+        return List.of(new LeaderTask("elections", term -> {
+            // The health summary treats frequent elections as a problem, so the
+            // routine ones are not recorded: a single server elects itself at
+            // every start, and a leader transfers leadership before it stops.
+            if (lastTerm.get() != term
+                    && server.consensus().peers().size() > 1
+                    && !server.consensus().wasTransferred(term)) {
+                server.internalProposer()
+                        .propose(new CatalogOp.RecordElection(server.config().nodeName(), term));
+            }
+            lastTerm.set(term);
+            // This task only needs to run once per term. The leader loop runs
+            // every task when a term starts, so any long interval will do.
+            return Duration.ofHours(1);
+        }));
     }
 
     /** Returns the validator for registrations in this server's datacenter. */
     public static RegistrationValidator validator(ServerContext server) {
-        return new RegistrationValidator(server.config().datacenter(), server.config().typeOf());
+        return new RegistrationValidator(
+                server.config().datacenter(), server.config().typeOf());
     }
 
-    private static Predicate<Instance> visibleInstances(
-            Authorizer caller, State state, ServerRequest request) {
+    private static Predicate<Instance> visibleInstances(Authorizer caller, State state, ServerRequest request) {
         // Without the node-meta and filter parameters, the list of service names reveals nothing
         // about nodes. It therefore does not require node:read.
-        if (request.route() == CatalogEndpoint.SERVICES
-                && !request.has("node-meta")
-                && !request.has("filter")) {
-            return instance ->
-                    caller.allows(Permission.read(Resource.SERVICE, instance.service().service()));
+        if (request.route() == CatalogEndpoint.SERVICES && !request.has("node-meta") && !request.has("filter")) {
+            return instance -> caller.allows(
+                    Permission.read(Resource.SERVICE, instance.service().service()));
         }
         return instance -> {
             Node node = state.get(CatalogTable.NODES, instance.node());
-            return node != null && canRead(caller, node.node(), instance.service().service());
+            return node != null
+                    && canRead(caller, node.node(), instance.service().service());
         };
     }
 
     /**
-     * Returns whether the caller may read both the node and the service. Only the node is checked
-     * if {@code service} is empty.
+     * Returns whether the caller may read both the node and the service. Only the node is checked if {@code service} is
+     * empty.
      */
     public static boolean canRead(Authorizer caller, String node, String service) {
         return caller.allows(Permission.read(Resource.NODE, node))

@@ -18,10 +18,10 @@ public sealed interface CatalogOp extends Op<Boolean> {
     /**
      * A command that registers a node, and optionally a service and checks.
      *
-     * @param byAgent whether the node's own agent sent the registration, or the leader on its
-     *     behalf. If such a registration has a node ID and creates the node, a serfHealth check is
-     *     added. That check makes the leader monitor the node even if the node is not a gossip
-     *     member. {@link AgentNodes} has further rules for these registrations.
+     * @param byAgent whether the node's own agent sent the registration, or the leader on its behalf. If such a
+     *     registration has a node ID and creates the node, a serfHealth check is added. That check makes the leader
+     *     monitor the node even if the node is not a gossip member. {@link AgentNodes} has further rules for these
+     *     registrations.
      */
     record Register(CatalogRegistration registration, boolean byAgent) implements CatalogOp {
         public Register(CatalogRegistration registration) {
@@ -34,9 +34,9 @@ public sealed interface CatalogOp extends Op<Boolean> {
         }
 
         /**
-         * Returns whether this registration creates an agent's node, or takes over an external node
-         * for an agent. Both require {@code node:write}. The node then gets a serfHealth check,
-         * which makes the leader monitor it even if it is not a gossip member.
+         * Returns whether this registration creates an agent's node, or takes over an external node for an agent. Both
+         * require {@code node:write}. The node then gets a serfHealth check, which makes the leader monitor it even if
+         * it is not a gossip member.
          */
         public boolean createsAgentNode(StateView state) {
             String node = registration.node();
@@ -61,9 +61,7 @@ public sealed interface CatalogOp extends Op<Boolean> {
                 new AgentNodes(tx).removePredecessor(registration);
             }
             CatalogRegistration complete =
-                    createsAgentNode(tx)
-                            ? registration.with(SerfHealth.passing(registration.node()))
-                            : registration;
+                    createsAgentNode(tx) ? registration.with(SerfHealth.passing(registration.node())) : registration;
             if (byAgent) {
                 new AgentNodes(tx).carryOver(complete);
             }
@@ -73,8 +71,8 @@ public sealed interface CatalogOp extends Op<Boolean> {
     }
 
     /**
-     * A command that removes a node with its services and checks, an instance with its checks, or a
-     * single check. It succeeds even if the target does not exist.
+     * A command that removes a node with its services and checks, an instance with its checks, or a single check. It
+     * succeeds even if the target does not exist.
      */
     record Deregister(CatalogDeregistration target) implements CatalogOp {
         @Override
@@ -84,10 +82,7 @@ public sealed interface CatalogOp extends Op<Boolean> {
         }
     }
 
-    /**
-     * A command that records in the health history that there was no leader from {@code start}
-     * until now.
-     */
+    /** A command that records in the health history that there was no leader from {@code start} until now. */
     record RecordLeaderlessPeriod(Instant start) implements CatalogOp {
         @Override
         public Boolean apply(Tx tx) {

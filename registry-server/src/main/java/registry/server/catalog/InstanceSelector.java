@@ -14,29 +14,23 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * The {@code tag}, {@code node-meta} and {@code near} parameters of a query. A row must match every
- * tag (ignoring case) and every metadata pair (exactly). The rows of the node named by {@code near}
- * are sorted first.
+ * The {@code tag}, {@code node-meta} and {@code near} parameters of a query. A row must match every tag (ignoring case)
+ * and every metadata pair (exactly). The rows of the node named by {@code near} are sorted first.
  */
-public record InstanceSelector(
-        List<String> tags, List<Map.Entry<String, String>> nodeMeta, String near) {
+public record InstanceSelector(List<String> tags, List<Map.Entry<String, String>> nodeMeta, String near) {
     public static InstanceSelector of(ServerRequest request) {
         List<Map.Entry<String, String>> pairs = new ArrayList<>();
         for (String pair : selector(request, "node-meta")) {
             int colon = pair.indexOf(':');
-            pairs.add(
-                    colon < 0
-                            ? Map.entry(pair, "")
-                            : Map.entry(pair.substring(0, colon), pair.substring(colon + 1)));
+            pairs.add(colon < 0 ? Map.entry(pair, "") : Map.entry(pair.substring(0, colon), pair.substring(colon + 1)));
         }
         List<String> near = selector(request, "near");
-        return new InstanceSelector(
-                selector(request, "tag"), pairs, near.isEmpty() ? "" : near.getFirst());
+        return new InstanceSelector(selector(request, "tag"), pairs, near.isEmpty() ? "" : near.getFirst());
     }
 
     /**
-     * Returns the values of a parameter, or an empty list if the route does not support it. As in
-     * Consul, each route supports a subset of the selectors and ignores the others.
+     * Returns the values of a parameter, or an empty list if the route does not support it. As in Consul, each route
+     * supports a subset of the selectors and ignores the others.
      */
     private static List<String> selector(ServerRequest request, String param) {
         return request.route().accepts(param) ? request.all(param) : List.of();

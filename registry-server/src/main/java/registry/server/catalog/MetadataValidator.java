@@ -16,8 +16,8 @@ public final class MetadataValidator {
     private static final String RESERVED_PREFIX = "consul-";
 
     /**
-     * The pattern that a metadata key must match. Unlike Consul's pattern, it allows dots, which
-     * are common in Java property names.
+     * The pattern that a metadata key must match. Unlike Consul's pattern, it allows dots, which are common in Java
+     * property names.
      */
     private static final Pattern KEY = Pattern.compile("[a-zA-Z0-9._-]+");
 
@@ -29,8 +29,8 @@ public final class MetadataValidator {
     }
 
     /**
-     * Returns the first error in service metadata, or empty if it is valid or null. Values may be
-     * longer than in Consul, because Dubbo stores entire URLs in them.
+     * Returns the first error in service metadata, or empty if it is valid or null. Values may be longer than in
+     * Consul, because Dubbo stores entire URLs in them.
      */
     public static Optional<String> validationError(@Nullable Map<String, String> meta) {
         return validationError(meta, FieldLimits.MAX_NAME_LENGTH);
@@ -38,24 +38,19 @@ public final class MetadataValidator {
 
     /** Returns whether a valid pair also meets Consul's stricter rules. */
     public static boolean isAcceptedByConsul(String key, String value) {
-        return !key.contains(".")
-                && value.getBytes(StandardCharsets.UTF_8).length <= CONSUL_MAX_VALUE_LENGTH;
+        return !key.contains(".") && value.getBytes(StandardCharsets.UTF_8).length <= CONSUL_MAX_VALUE_LENGTH;
     }
 
-    private static Optional<String> validationError(
-            @Nullable Map<String, String> meta, int maxValueLength) {
+    private static Optional<String> validationError(@Nullable Map<String, String> meta, int maxValueLength) {
         if (meta != null && meta.size() > MAX_PAIRS) {
-            return Optional.of(
-                    "Node metadata cannot contain more than " + MAX_PAIRS + " key/value pairs");
+            return Optional.of("Node metadata cannot contain more than " + MAX_PAIRS + " key/value pairs");
         }
         for (Map.Entry<String, String> pair :
                 meta == null ? Map.<String, String>of().entrySet() : meta.entrySet()) {
-            Optional<String> error =
-                    validationError(pair.getKey(), pair.getValue(), maxValueLength);
+            Optional<String> error = validationError(pair.getKey(), pair.getValue(), maxValueLength);
             if (error.isPresent()) {
-                return Optional.of(
-                        "Couldn't load metadata pair ('%s', '%s'): %s"
-                                .formatted(pair.getKey(), pair.getValue(), error.get()));
+                return Optional.of("Couldn't load metadata pair ('%s', '%s'): %s"
+                        .formatted(pair.getKey(), pair.getValue(), error.get()));
             }
         }
         return Optional.empty();
@@ -68,10 +63,9 @@ public final class MetadataValidator {
      * @throws ApiException if the metadata is invalid
      */
     static void check(String errorPrefix, @Nullable Map<String, String> meta) {
-        validationError(meta)
-                .ifPresent(error -> {
-                    throw ApiException.rejected(errorPrefix + ": " + error);
-                });
+        validationError(meta).ifPresent(error -> {
+            throw ApiException.rejected(errorPrefix + ": " + error);
+        });
     }
 
     private static Optional<String> validationError(String key, String value, int maxValueLength) {

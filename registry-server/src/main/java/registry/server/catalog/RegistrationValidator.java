@@ -16,14 +16,12 @@ import registry.api.NodeService;
 import registry.server.state.Keys;
 
 /**
- * The validator of catalog registrations, which also fills in defaults. The rules are based on
- * Consul 1.9.8.
+ * The validator of catalog registrations, which also fills in defaults. The rules are based on Consul 1.9.8.
  *
  * @param datacenter the default for registrations without a datacenter
  * @param typeOf derives a check's type from its definition; see {@code ServerConfig#typeOf}
  */
-public record RegistrationValidator(
-        String datacenter, Function<HealthCheckDefinition, String> typeOf) {
+public record RegistrationValidator(String datacenter, Function<HealthCheckDefinition, String> typeOf) {
     private static final Set<String> ANY_ADDRESS = Set.of("0.0.0.0", "::", "[::]");
     private static final Duration MAX_CLOCK_SKEW = Duration.ofDays(1);
 
@@ -75,26 +73,20 @@ public record RegistrationValidator(
         }
         String id = s.id().isEmpty() ? s.service() : s.id();
         MetadataValidator.check(
-                "failed inserting service: Invalid Service Meta for node "
-                        + node
-                        + " and serviceID "
-                        + id,
-                s.meta());
+                "failed inserting service: Invalid Service Meta for node " + node + " and serviceID " + id, s.meta());
         return s.with(n -> {
             n.id = id;
             n.taggedAddresses =
-                    s.taggedAddresses() == null || s.taggedAddresses().isEmpty()
-                            ? null
-                            : s.taggedAddresses();
+                    s.taggedAddresses() == null || s.taggedAddresses().isEmpty() ? null : s.taggedAddresses();
             n.createIndex = 0;
         });
     }
 
     /**
-     * Returns the time of a check's last status change, as reported by the agent. Returns null if
-     * that time is missing, before 1970, or more than a day in the future. If the result is null,
-     * the catalog uses the leader's time instead. An implausible time is not an error, because an
-     * agent with a wrong clock must still be able to report check results.
+     * Returns the time of a check's last status change, as reported by the agent. Returns null if that time is missing,
+     * before 1970, or more than a day in the future. If the result is null, the catalog uses the leader's time instead.
+     * An implausible time is not an error, because an agent with a wrong clock must still be able to report check
+     * results.
      */
     private static @Nullable Instant plausible(@Nullable Instant since) {
         return since == null
@@ -107,8 +99,7 @@ public record RegistrationValidator(
     /** Validates a check and returns it with defaults filled in. */
     public HealthCheck complete(String node, HealthCheck c) {
         if (!c.node().isEmpty() && !Keys.fold(c.node()).equals(Keys.fold(node))) {
-            throw ApiException.rejected(
-                    "check node \"%s\" does not match node \"%s\"", c.node(), node);
+            throw ApiException.rejected("check node \"%s\" does not match node \"%s\"", c.node(), node);
         }
         String id = c.checkId().isEmpty() ? c.name() : c.checkId();
         if (id.isEmpty()) {

@@ -4,8 +4,8 @@ import registry.api.HealthCheck;
 import registry.server.state.Deterministic;
 
 /**
- * A factory for serfHealth, the node check that reports whether an agent is alive. The check has
- * the same name and output texts as in Consul.
+ * A factory for serfHealth, the node check that reports whether an agent is alive. The check has the same name and
+ * output texts as in Consul.
  */
 @Deterministic
 public final class SerfHealth {

@@ -6,8 +6,7 @@ import registry.common.acl.DefaultPolicy;
  * The ACL configuration of a server.
  *
  * @param initialManagement the secret of the initial management token, or "" for none
- * @param trustsMembers whether gossip members are authenticated. If so, each member may act on
- *     behalf of its own node.
+ * @param trustsMembers whether gossip members are authenticated. If so, each member may act on behalf of its own node.
  * @param keyListPolicy whether reading all keys under a prefix requires {@code key:list}
  */
 public record AclConfig(

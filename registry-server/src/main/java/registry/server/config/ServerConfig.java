@@ -10,8 +10,7 @@ import registry.common.identity.FailureTimeouts;
 import registry.rpc.BodyLimits;
 
 /**
- * The configuration of a server. Create it with {@link #of}, so that adding a setting does not
- * affect existing callers.
+ * The configuration of a server. Create it with {@link #of}, so that adding a setting does not affect existing callers.
  *
  * @param dataDir the node's data directory; the server shares its RocksDB database with the agent
  * @param address the advertised IP address, which forms the RPC address with {@code rpcPort}
@@ -32,8 +31,8 @@ public record ServerConfig(
         BodyLimits limits,
         Function<HealthCheckDefinition, String> typeOf) {
     /**
-     * Creates a configuration by applying {@code changes} to a builder that holds the defaults. The
-     * defaults describe a single local server.
+     * Creates a configuration by applying {@code changes} to a builder that holds the defaults. The defaults describe a
+     * single local server.
      */
     public static ServerConfig of(Path dataDir, Consumer<Builder> changes) {
         var builder = new Builder();
@@ -74,10 +73,10 @@ public record ServerConfig(
      * The settings that only a server uses.
      *
      * @param bootstrapExpect the number of servers to wait for before the first election
-     * @param electionTimeoutMillis how long a follower waits for the leader before it starts an
-     *     election, excluding backoff and jitter
-     * @param raftSnapshotBytes the log size that triggers a snapshot. If the previous snapshot was
-     *     larger than this value, the size of that snapshot is the threshold instead.
+     * @param electionTimeoutMillis how long a follower waits for the leader before it starts an election, excluding
+     *     backoff and jitter
+     * @param raftSnapshotBytes the log size that triggers a snapshot. If the previous snapshot was larger than this
+     *     value, the size of that snapshot is the threshold instead.
      * @param sessionTtlMin the shortest TTL that a session may have
      * @param autopilot the Autopilot configuration that applies until an operator sets one
      */
@@ -99,10 +98,7 @@ public record ServerConfig(
                     builder.autopilot);
         }
 
-        /**
-         * A builder for {@link Options}. Each field starts with the agent's default for a
-         * single-server cluster.
-         */
+        /** A builder for {@link Options}. Each field starts with the agent's default for a single-server cluster. */
         public static final class Builder {
             public int bootstrapExpect = 1;
             public int electionTimeoutMillis = 1_000;

@@ -6,9 +6,9 @@ import registry.server.state.Op;
 import registry.server.state.Tx;
 
 /**
- * A command that records the rejection of a retried write in the Raft log. It is used when an
- * endpoint rejects the retry without proposing any command. If an earlier attempt of the write
- * reaches the log later, that attempt gets the same rejection instead of being applied.
+ * A command that records the rejection of a retried write in the Raft log. It is used when an endpoint rejects the
+ * retry without proposing any command. If an earlier attempt of the write reaches the log later, that attempt gets the
+ * same rejection instead of being applied.
  *
  * <p>This command bypasses the feature level gate, so it must never need more than the base level.
  */

@@ -9,28 +9,25 @@ import registry.server.state.Op;
 import registry.server.state.State;
 
 /**
- * A guard against reporting a retried write as rejected when an earlier attempt has succeeded or
- * can still succeed.
+ * A guard against reporting a retried write as rejected when an earlier attempt has succeeded or can still succeed.
  *
- * <p>An endpoint can reject a write without appending to the Raft log, for example because the
- * caller lacks a permission. If that write is a retry, an earlier attempt may have succeeded
- * already, or may still be in flight. If the earlier attempt has been applied, the fence reports
- * the outcome of that attempt. Otherwise, the fence records the rejection in the log, so that the
- * earlier attempt is also rejected if it arrives later.
+ * <p>An endpoint can reject a write without appending to the Raft log, for example because the caller lacks a
+ * permission. If that write is a retry, an earlier attempt may have succeeded already, or may still be in flight. If
+ * the earlier attempt has been applied, the fence reports the outcome of that attempt. Otherwise, the fence records the
+ * rejection in the log, so that the earlier attempt is also rejected if it arrives later.
  *
  * @param state supplies the current state
  * @param log proposes a command as part of the current write, and throws if the command is rejected
  */
 public record RetryFence(Supplier<State> state, Consumer<Op<?>> log) {
     /**
-     * Makes the rejection of the current write final. If this method returns normally, the caller
-     * may report the rejection, because no attempt of the write will be applied afterward. This
-     * method may block on a Raft proposal.
+     * Makes the rejection of the current write final. If this method returns normally, the caller may report the
+     * rejection, because no attempt of the write will be applied afterward. This method may block on a Raft proposal.
      *
-     * @param mayUseLog whether the rejection may be recorded in the Raft log. Pass false for a
-     *     client that is not allowed to cause log writes.
-     * @throws ApiException with the outcome of an earlier attempt, or of kind {@code UNKNOWN} if
-     *     the outcome cannot be determined
+     * @param mayUseLog whether the rejection may be recorded in the Raft log. Pass false for a client that is not
+     *     allowed to cause log writes.
+     * @throws ApiException with the outcome of an earlier attempt, or of kind {@code UNKNOWN} if the outcome cannot be
+     *     determined
      */
     public void confirm(ApiException rejection, boolean mayUseLog) {
         RequestId id = WriteContext.unloggedRetry().orElse(null);

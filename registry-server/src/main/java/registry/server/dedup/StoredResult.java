@@ -8,16 +8,12 @@ import registry.server.state.ResultType;
 /**
  * The result of a command, in the form in which it is kept for retries.
  *
- * @param type the {@link ApiException.Kind} of a rejection, or the {@link ResultType#name} of a
- *     result
+ * @param type the {@link ApiException.Kind} of a rejection, or the {@link ResultType#name} of a result
  * @param value the error text or the result as text; null if only the outcome is kept
  */
 @Deterministic
 record StoredResult(Outcome outcome, String type, @Nullable String value) {
-    /**
-     * The maximum length of a stored value, in characters. If a value is longer, only the outcome
-     * is stored.
-     */
+    /** The maximum length of a stored value, in characters. If a value is longer, only the outcome is stored. */
     static final int MAX_VALUE_CHARS = 32 << 10;
 
     /** The approximate heap size of a stored result, excluding its value. */
@@ -53,8 +49,8 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
     }
 
     /**
-     * Returns a copy of this result without its value. A Boolean result is returned unchanged,
-     * because its value says whether the write succeeded.
+     * Returns a copy of this result without its value. A Boolean result is returned unchanged, because its value says
+     * whether the write succeeded.
      */
     StoredResult outcomeOnly() {
         return type.equals("Boolean") ? this : new StoredResult(outcome, type, null);
@@ -68,8 +64,8 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
     /**
      * Returns the stored result as the response to a retry.
      *
-     * @throws ApiException the original rejection if the command was rejected, or an exception of
-     *     kind {@code RESULT_LOST} if the command was applied but its result value was not kept
+     * @throws ApiException the original rejection if the command was rejected, or an exception of kind
+     *     {@code RESULT_LOST} if the command was applied but its result value was not kept
      */
     <R> R replay(ResultType<R> expected) {
         if (outcome != Outcome.REJECTED && type.equals(expected.name())) {
@@ -83,23 +79,16 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
         throw error();
     }
 
-    /**
-     * Returns an exception that reports this outcome, for use when the original response cannot be
-     * rebuilt.
-     */
+    /** Returns an exception that reports this outcome, for use when the original response cannot be rebuilt. */
     ApiException error() {
         return switch (outcome) {
             case APPLIED ->
-                    new ApiException(
-                            ApiException.Kind.RESULT_LOST,
-                            "the write was applied, but its response was lost");
+                new ApiException(ApiException.Kind.RESULT_LOST, "the write was applied, but its response was lost");
             case ROLLED_BACK -> ApiException.rejected("the transaction was rolled back");
             case REJECTED ->
-                    new ApiException(
-                            ApiException.Kind.valueOf(type),
-                            value == null
-                                    ? "the write was rejected; the error details were too large to store"
-                                    : value);
+                new ApiException(
+                        ApiException.Kind.valueOf(type),
+                        value == null ? "the write was rejected; the error details were too large to store" : value);
         };
     }
 }

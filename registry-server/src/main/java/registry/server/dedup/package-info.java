@@ -1,6 +1,6 @@
 /**
- * The deduplication of retried writes, so that each is applied at most once. {@link
- * registry.server.dedup.DedupTable} describes the protocol.
+ * The deduplication of retried writes, so that each is applied at most once. {@link registry.server.dedup.DedupTable}
+ * describes the protocol.
  */
 @NullMarked
 package registry.server.dedup;

@@ -6,8 +6,8 @@ import registry.server.rpc.EndpointRegistry;
 import registry.server.rpc.ServerRoute;
 
 /**
- * The declaration of an endpoint. It consists of the routes, which are known to every agent, and a
- * factory for the object that handles those routes on a server.
+ * The declaration of an endpoint. It consists of the routes, which are known to every agent, and a factory for the
+ * object that handles those routes on a server.
  */
 public record EndpointSpec<E>(List<ServerRoute<E>> routes, Function<ServerContext, E> factory) {
     /** Creates the endpoint and binds its routes to it. */

@@ -4,17 +4,17 @@ import java.util.List;
 import registry.server.state.FeatureLevels;
 
 /**
- * The declaration of one feature of the server. The state machine, the snapshot codec, ACL
- * filtering, memory admission control, the route tables and the leader loop are all built from
- * these declarations. See {@code docs/internals/adding-a-feature.md}.
+ * The declaration of one feature of the server. The state machine, the snapshot codec, ACL filtering, memory admission
+ * control, the route tables and the leader loop are all built from these declarations. See
+ * {@code docs/internals/adding-a-feature.md}.
  *
- * <p>An implementation has no state and is listed in {@code Features}. Client agents also load the
- * features, because they need the routes that {@link #endpoints} declares.
+ * <p>An implementation has no state and is listed in {@code Features}. Client agents also load the features, because
+ * they need the routes that {@link #endpoints} declares.
  */
 public interface Feature {
     /**
-     * Returns the highest {@linkplain FeatureLevels feature level} among this feature's commands,
-     * tables and fields. A build supports the highest level of all its features.
+     * Returns the highest {@linkplain FeatureLevels feature level} among this feature's commands, tables and fields. A
+     * build supports the highest level of all its features.
      */
     default int featureLevel() {
         return FeatureLevels.BASE;

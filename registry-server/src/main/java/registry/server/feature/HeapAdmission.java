@@ -15,8 +15,8 @@ public interface HeapAdmission {
     /**
      * The state of the servers' heaps.
      *
-     * @param servers the servers whose heap is more than half full, starting with the one that
-     *     restricts writes the most
+     * @param servers the servers whose heap is more than half full, starting with the one that restricts writes the
+     *     most
      * @param rejectsNewKeys whether new keys are rejected for lack of memory
      */
     record Pressure(List<Usage> servers, boolean rejectsNewKeys) {}

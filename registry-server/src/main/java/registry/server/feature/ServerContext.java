@@ -15,16 +15,14 @@ import registry.server.state.StateStore;
 import registry.server.state.TableDef;
 
 /**
- * The dependencies that a server provides to its features. Each feature uses them to create its
- * endpoints and leader tasks.
+ * The dependencies that a server provides to its features. Each feature uses them to create its endpoints and leader
+ * tasks.
  *
  * @param client sends requests to this server; usable only after the server has started
- * @param requestProposer proposes the commands of client requests, and enforces the size limits on
- *     their fields
- * @param internalProposer proposes the commands of leader tasks, restores and replication, to which
- *     those size limits do not apply
- * @param clusterTime returns the time for a new command in milliseconds; see {@link
- *     registry.server.state.State#time}
+ * @param requestProposer proposes the commands of client requests, and enforces the size limits on their fields
+ * @param internalProposer proposes the commands of leader tasks, restores and replication, to which those size limits
+ *     do not apply
+ * @param clusterTime returns the time for a new command in milliseconds; see {@link registry.server.state.State#time}
  * @param tables the tables of all features
  * @param components the objects that several endpoints or tasks share
  */
@@ -42,15 +40,13 @@ public record ServerContext(
         List<TableDef<?>> tables,
         Components components) {
     /**
-     * A registry of the objects that the endpoints and tasks of one server share. It holds at most
-     * one instance of each class. This class is thread-safe.
+     * A registry of the objects that the endpoints and tasks of one server share. It holds at most one instance of each
+     * class. This class is thread-safe.
      */
     public static final class Components {
         private final Map<Class<?>, Object> instances = new HashMap<>();
 
-        /**
-         * Returns the shared instance of a type. The first call creates it with {@code factory}.
-         */
+        /** Returns the shared instance of a type. The first call creates it with {@code factory}. */
         public synchronized <T> T get(Class<T> type, Supplier<T> factory) {
             // Do not use computeIfAbsent here. The factory may call this method for another
             // component, and HashMap does not allow such a nested update.

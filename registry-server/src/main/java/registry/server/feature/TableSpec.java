@@ -11,13 +11,12 @@ import registry.server.state.TableDef;
 /**
  * The declaration of a table.
  *
- * @param aclFilter selects the rows that a query may show to a caller with restricted permissions.
- *     If it is null, the table appears empty to such a caller. Routes with the {@code UNFILTERED}
- *     flag bypass this filter and see all rows.
+ * @param aclFilter selects the rows that a query may show to a caller with restricted permissions. If it is null, the
+ *     table appears empty to such a caller. Routes with the {@code UNFILTERED} flag bypass this filter and see all
+ *     rows.
  * @param memory limits the table's growth when the heap fills up
  */
-public record TableSpec<R>(
-        TableDef<R> table, @Nullable RowFilter<R> aclFilter, MemoryAccounting<R> memory) {
+public record TableSpec<R>(TableDef<R> table, @Nullable RowFilter<R> aclFilter, MemoryAccounting<R> memory) {
     /** A factory that creates the ACL predicate for each query. */
     @FunctionalInterface
     public interface RowFilter<R> {
@@ -36,8 +35,8 @@ public record TableSpec<R>(
     }
 
     /**
-     * Declares a table that appears empty to callers with restricted permissions, except on routes
-     * with the {@code UNFILTERED} flag.
+     * Declares a table that appears empty to callers with restricted permissions, except on routes with the
+     * {@code UNFILTERED} flag.
      */
     public static <R> TableSpec<R> hidden(TableDef<R> table, MemoryAccounting<R> memory) {
         return new TableSpec<>(table, null, memory);

@@ -21,12 +21,11 @@ import registry.server.state.OwnerLookups.Lookup;
 /**
  * The binary encoding of the commands in the Raft log.
  *
- * <p>A command consists of a header and the op as JSON. The header contains the format version (1
- * byte), the command code (1 byte), the cluster time (8 bytes) and the leader's wall clock (8
- * bytes). Both times are in milliseconds.
+ * <p>A command consists of a header and the op as JSON. The header contains the format version (1 byte), the command
+ * code (1 byte), the cluster time (8 bytes) and the leader's wall clock (8 bytes). Both times are in milliseconds.
  *
- * <p>A {@link DedupOp} has the code {@link #DEDUP_CODE}. The following fields come between its
- * header and the JSON of the wrapped op:
+ * <p>A {@link DedupOp} has the code {@link #DEDUP_CODE}. The following fields come between its header and the JSON of
+ * the wrapped op:
  *
  * <ol>
  *   <li>the length of the client ID (1 byte), followed by the client ID
@@ -36,8 +35,8 @@ import registry.server.state.OwnerLookups.Lookup;
  *   <li>the code of the wrapped op (1 byte)
  * </ol>
  *
- * <p>A {@link GuardedOp} has the code {@link #GUARD_CODE}. Its header is followed by the length of
- * its lookups (4 bytes), the lookups as JSON, and the complete encoding of the wrapped command.
+ * <p>A {@link GuardedOp} has the code {@link #GUARD_CODE}. Its header is followed by the length of its lookups (4
+ * bytes), the lookups as JSON, and the complete encoding of the wrapped command.
  */
 final class CommandCodec {
     private static final byte VERSION = 1;
@@ -46,8 +45,8 @@ final class CommandCodec {
     private static final int HEADER_BYTES = 18;
 
     /**
-     * The size of the fields that a {@link DedupOp} adds after the header, excluding the client ID
-     * itself but including its length byte.
+     * The size of the fields that a {@link DedupOp} adds after the header, excluding the client ID itself but including
+     * its length byte.
      */
     private static final int ENVELOPE_BYTES = 22;
 
@@ -78,8 +77,7 @@ final class CommandCodec {
     static <R> CommandType<R> typeOf(Op<R> op) {
         CommandType<?> type = BY_CLASS.get(op.getClass());
         if (type == null) {
-            throw new IllegalStateException(
-                    op.getClass().getName() + " is not declared: add it to Feature.commands()");
+            throw new IllegalStateException(op.getClass().getName() + " is not declared: add it to Feature.commands()");
         }
         return (CommandType<R>) type;
     }
@@ -93,18 +91,14 @@ final class CommandCodec {
         if (op instanceof GuardedOp guarded) {
             byte[] lookups = Json.write(guarded.lookups());
             byte[] wrapped = encode(guarded.op(), time, wallMillis);
-            return ByteArrays.of(
-                    VERSION, GUARD_CODE, time, wallMillis, lookups.length, lookups, wrapped);
+            return ByteArrays.of(VERSION, GUARD_CODE, time, wallMillis, lookups.length, lookups, wrapped);
         }
         if (!(op instanceof DedupOp<?> dedup)) {
             return ByteArrays.of(VERSION, code(op), time, wallMillis, Json.write(op));
         }
         RequestId id = dedup.id();
-        byte[] envelope =
-                ByteArrays.of(
-                        id.client(), id.number(), id.oldest(), dedup.part(), code(dedup.op()));
-        return ByteArrays.of(
-                VERSION, DEDUP_CODE, time, wallMillis, envelope, Json.write(dedup.op()));
+        byte[] envelope = ByteArrays.of(id.client(), id.number(), id.oldest(), dedup.part(), code(dedup.op()));
+        return ByteArrays.of(VERSION, DEDUP_CODE, time, wallMillis, envelope, Json.write(dedup.op()));
     }
 
     private static byte code(Op<?> op) {
@@ -117,25 +111,21 @@ final class CommandCodec {
             return Optional.of("truncated after " + command.length + " bytes");
         }
         if (command[0] != VERSION) {
-            return Optional.of(
-                    "unsupported format version " + command[0] + ", expected " + VERSION);
+            return Optional.of("unsupported format version " + command[0] + ", expected " + VERSION);
         }
         int code = command[1];
         if (code == GUARD_CODE) {
             return unreadable(guardedCommand(command));
         }
         if (code == DEDUP_CODE) {
-            int clientBytes =
-                    command.length == HEADER_BYTES ? 0 : Byte.toUnsignedInt(command[HEADER_BYTES]);
+            int clientBytes = command.length == HEADER_BYTES ? 0 : Byte.toUnsignedInt(command[HEADER_BYTES]);
             int codePosition = HEADER_BYTES + ENVELOPE_BYTES - 1 + clientBytes;
             if (command.length <= codePosition) {
                 return Optional.of("truncated after " + command.length + " bytes");
             }
             code = command[codePosition];
         }
-        return BY_CODE.containsKey(code)
-                ? Optional.empty()
-                : Optional.of("unknown command type " + code);
+        return BY_CODE.containsKey(code) ? Optional.empty() : Optional.of("unknown command type " + code);
     }
 
     /** Returns the command inside a {@link GuardedOp}, or an empty array if it is truncated. */
@@ -145,8 +135,7 @@ final class CommandCodec {
             return ByteArrays.NONE;
         }
         long start =
-                lookupsStart
-                        + Integer.toUnsignedLong(ByteBuffer.wrap(command).getInt(HEADER_BYTES));
+                lookupsStart + Integer.toUnsignedLong(ByteBuffer.wrap(command).getInt(HEADER_BYTES));
         return Arrays.copyOfRange(command, (int) Math.min(start, command.length), command.length);
     }
 
@@ -161,8 +150,7 @@ final class CommandCodec {
     /**
      * Decodes a command. The caller must first validate the header with {@link #unreadable}.
      *
-     * @throws UnknownFieldException if the JSON has a field or an enum constant that this build
-     *     does not know
+     * @throws UnknownFieldException if the JSON has a field or an enum constant that this build does not know
      * @throws java.io.UncheckedIOException if the JSON is invalid in another way
      */
     static Op<?> op(byte[] command) {
@@ -184,13 +172,11 @@ final class CommandCodec {
         return Objects.requireNonNull(BY_CODE.get(code));
     }
 
-    private static <R> DedupOp<R> readWrapped(
-            RequestId id, int part, CommandType<R> type, ByteBuffer in) {
+    private static <R> DedupOp<R> readWrapped(RequestId id, int part, CommandType<R> type, ByteBuffer in) {
         return new DedupOp<>(id, part, readJson(in, type), type.resultType());
     }
 
     private static <R> Op<R> readJson(ByteBuffer in, CommandType<R> type) {
-        return StrictJson.read(
-                in.array(), in.arrayOffset() + in.position(), in.remaining(), type.opClass());
+        return StrictJson.read(in.array(), in.arrayOffset() + in.position(), in.remaining(), type.opClass());
     }
 }

@@ -26,28 +26,27 @@ import registry.server.txn.TxnFeature;
 import registry.server.upgrade.UpgradeFeature;
 
 /**
- * The registry of all features. The server's tables, commands, endpoints and leader tasks are
- * collected from these features.
+ * The registry of all features. The server's tables, commands, endpoints and leader tasks are collected from these
+ * features.
  */
 public final class Features {
     /** All features. Leader tasks run in this order. */
-    public static final List<Feature> ALL =
-            List.of(
-                    new MemberHealthFeature(),
-                    new CatalogFeature(),
-                    new HealthFeature(),
-                    new KvFeature(),
-                    new SessionFeature(),
-                    new QueryFeature(),
-                    new TxnFeature(),
-                    new DedupFeature(),
-                    new SnapshotFeature(),
-                    new AutopilotFeature(),
-                    new OperatorFeature(),
-                    new UpgradeFeature(),
-                    new AclFeature(),
-                    new AuthMethodFeature(),
-                    new HealthSummaryFeature());
+    public static final List<Feature> ALL = List.of(
+            new MemberHealthFeature(),
+            new CatalogFeature(),
+            new HealthFeature(),
+            new KvFeature(),
+            new SessionFeature(),
+            new QueryFeature(),
+            new TxnFeature(),
+            new DedupFeature(),
+            new SnapshotFeature(),
+            new AutopilotFeature(),
+            new OperatorFeature(),
+            new UpgradeFeature(),
+            new AclFeature(),
+            new AuthMethodFeature(),
+            new HealthSummaryFeature());
 
     /** The highest feature level that this build supports. */
     public static final int SUPPORTED_LEVEL =

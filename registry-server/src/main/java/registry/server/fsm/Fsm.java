@@ -34,13 +34,12 @@ import registry.server.state.Tx;
 import registry.server.state.UndeclaredFeatureLevelException;
 
 /**
- * The Raft state machine. It applies commands in log order and uses neither a clock nor random
- * numbers to do so. Every server therefore reaches the same state. If a command has an unknown type
- * or field, the state machine stops the server instead of skipping the unknown data.
+ * The Raft state machine. It applies commands in log order and uses neither a clock nor random numbers to do so. Every
+ * server therefore reaches the same state. If a command has an unknown type or field, the state machine stops the
+ * server instead of skipping the unknown data.
  *
- * <p>On the leader, this class also provides the timestamp for new commands. The timestamp is the
- * cluster time at the start of the term, plus the time that has elapsed since then on the monotonic
- * clock.
+ * <p>On the leader, this class also provides the timestamp for new commands. The timestamp is the cluster time at the
+ * start of the term, plus the time that has elapsed since then on the monotonic clock.
  */
 public final class Fsm implements StateMachine {
     private static final Logger log = LoggerFactory.getLogger(Fsm.class);
@@ -74,8 +73,8 @@ public final class Fsm implements StateMachine {
     private volatile @Nullable Leadership lastLeadership;
 
     /**
-     * The index of the last applied command, together with the cluster time at which its changes
-     * became visible to readers. The value is valid only while this server is the leader.
+     * The index of the last applied command, together with the cluster time at which its changes became visible to
+     * readers. The value is valid only while this server is the leader.
      */
     private volatile @Nullable Applied lastApplied;
 
@@ -110,22 +109,20 @@ public final class Fsm implements StateMachine {
         }
         checkHeapLimit();
         State before = store.current();
-        var tx =
-                new Tx(
-                        before,
-                        before.base() + index,
-                        CommandCodec.time(command),
-                        CommandCodec.wallClock(command),
-                        SCHEMA,
-                        CascadingDeletes::apply);
+        var tx = new Tx(
+                before,
+                before.base() + index,
+                CommandCodec.time(command),
+                CommandCodec.wallClock(command),
+                SCHEMA,
+                CascadingDeletes::apply);
         Object result;
         try {
             result = applyCommand(tx, command);
         } catch (UnknownFieldException e) {
             throw haltAtUnreadable(index, String.valueOf(e.getMessage()));
         } catch (UndeclaredFeatureLevelException e) {
-            throw halt(
-                    "command " + index + " cannot be applied because of a bug: " + e.getMessage());
+            throw halt("command " + index + " cannot be applied because of a bug: " + e.getMessage());
         }
         if (tx.featureLevel() > Features.SUPPORTED_LEVEL) {
             throw haltAsTooOld(tx.featureLevel());
@@ -157,14 +154,8 @@ public final class Fsm implements StateMachine {
     public static State after(State before, long index, long time, Op<?> op) {
         // Allow every supported feature level here. The level that the imported state requires is
         // computed from its rows at the end of the import.
-        var tx =
-                new Tx(
-                        before.withFeatureLevel(Features.SUPPORTED_LEVEL),
-                        index,
-                        time,
-                        null,
-                        SCHEMA,
-                        CascadingDeletes::apply);
+        var tx = new Tx(
+                before.withFeatureLevel(Features.SUPPORTED_LEVEL), index, time, null, SCHEMA, CascadingDeletes::apply);
         try {
             op.apply(tx);
             tx.applyCascades();
@@ -197,8 +188,8 @@ public final class Fsm implements StateMachine {
     }
 
     /**
-     * Stops the server at a command that it cannot read. Skipping the command would make this
-     * server's state diverge from that of the other servers.
+     * Stops the server at a command that it cannot read. Skipping the command would make this server's state diverge
+     * from that of the other servers.
      */
     private IllegalStateException haltAtUnreadable(long index, String reason) {
         return halt("command " + index + " cannot be read: " + reason);
@@ -223,8 +214,7 @@ public final class Fsm implements StateMachine {
         }
     }
 
-    private static void logSessionTransition(
-            String transition, SessionRow row, Tx tx, byte[] command) {
+    private static void logSessionTransition(String transition, SessionRow row, Tx tx, byte[] command) {
         Op<?> logged = CommandCodec.op(command);
         Op<?> op = logged instanceof GuardedOp guarded ? guarded.op() : logged;
         Op<?> cause = op instanceof DedupOp<?> dedup ? dedup.op() : op;
@@ -269,8 +259,8 @@ public final class Fsm implements StateMachine {
     }
 
     /**
-     * Throws {@code OutOfMemoryError} if the heap is more than 15/16 full. Failing before the JVM
-     * actually runs out of memory ensures that the operator gets advice on the heap size.
+     * Throws {@code OutOfMemoryError} if the heap is more than 15/16 full. Failing before the JVM actually runs out of
+     * memory ensures that the operator gets advice on the heap size.
      */
     private void checkHeapLimit() {
         if (heap.checkExceeds(heap.max() / 16 * 15)) {
@@ -289,15 +279,13 @@ public final class Fsm implements StateMachine {
             stateReplaced.run();
             store.discard();
         }
-        var watched =
-                new BufferedInputStream(in, 1 << 16) {
-                    @Override
-                    public synchronized int read(byte[] buffer, int from, int length)
-                            throws IOException {
-                        checkHeapLimit();
-                        return super.read(buffer, from, length);
-                    }
-                };
+        var watched = new BufferedInputStream(in, 1 << 16) {
+            @Override
+            public synchronized int read(byte[] buffer, int from, int length) throws IOException {
+                checkHeapLimit();
+                return super.read(buffer, from, length);
+            }
+        };
         State state;
         try {
             state = codec.read(watched, Features.SUPPORTED_LEVEL);
@@ -328,8 +316,8 @@ public final class Fsm implements StateMachine {
     }
 
     /**
-     * Returns the command that starts the pending lock-delays, or empty if there are none or this
-     * server is not the leader.
+     * Returns the command that starts the pending lock-delays, or empty if there are none or this server is not the
+     * leader.
      */
     Optional<Op<?>> startLockDelays() {
         Applied applied = leadership == null ? null : lastApplied;
@@ -344,9 +332,7 @@ public final class Fsm implements StateMachine {
         return current == null ? 0 : current.term;
     }
 
-    /**
-     * Returns the {@linkplain State#time cluster time} to assign to a new command, in milliseconds.
-     */
+    /** Returns the {@linkplain State#time cluster time} to assign to a new command, in milliseconds. */
     public long time() {
         Leadership current = leadership;
         return current == null ? store.current().time() : current.timeAt(clock.nanos());

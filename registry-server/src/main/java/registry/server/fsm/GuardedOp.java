@@ -8,16 +8,14 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * A wrapper that applies a command only if the {@link OwnerLookups} of its authorization still
- * hold. It encloses the wrapper for deduplication, so that a failed guard is not stored as the
- * outcome of the write.
+ * A wrapper that applies a command only if the {@link OwnerLookups} of its authorization still hold. It encloses the
+ * wrapper for deduplication, so that a failed guard is not stored as the outcome of the write.
  */
 public record GuardedOp(List<OwnerLookups.Lookup> lookups, Op<?> op) implements Op<Object> {
     /** The error of a failed guard. The leader reacts by authorizing the write again. */
     public static final ApiException OWNER_CHANGED =
-            ApiException.rejected(
-                    "the write was not applied, because other requests kept changing the owners "
-                            + "of its objects; try again");
+            ApiException.rejected("the write was not applied, because other requests kept changing the owners "
+                    + "of its objects; try again");
 
     /** The tables whose rows have owners. */
     public static final List<TableDef<?>> TABLES =
@@ -32,9 +30,7 @@ public record GuardedOp(List<OwnerLookups.Lookup> lookups, Op<?> op) implements 
     @Override
     public Object apply(Tx tx) {
         for (OwnerLookups.Lookup lookup : lookups) {
-            if (TABLES.stream()
-                    .noneMatch(
-                            def -> def.name().equals(lookup.table()) && lookup.holdsIn(tx, def))) {
+            if (TABLES.stream().noneMatch(def -> def.name().equals(lookup.table()) && lookup.holdsIn(tx, def))) {
                 throw OWNER_CHANGED;
             }
         }

@@ -19,17 +19,16 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * Produces the {@link ServerStatus.Heap} that this server reports to the leader. A report pairs a
- * measurement of the live data with the estimated size of the state at that time. The leader adds
- * the growth of the state since then, so a report stays usable while it is late or its server is
- * down.
+ * Produces the {@link ServerStatus.Heap} that this server reports to the leader. A report pairs a measurement of the
+ * live data with the estimated size of the state at that time. The leader adds the growth of the state since then, so a
+ * report stays usable while it is late or its server is down.
  *
  * <ol>
  *   <li>While the estimate is below half of the heap, nothing is measured.
- *   <li>Above that, the heap is measured again whenever the state has changed by 1/32 of the heap,
- *       and occasionally in between, because requests hold memory too.
- *   <li>While the state is being replaced, the heap holds rows that are not part of the state, so
- *       the last report is kept.
+ *   <li>Above that, the heap is measured again whenever the state has changed by 1/32 of the heap, and occasionally in
+ *       between, because requests hold memory too.
+ *   <li>While the state is being replaced, the heap holds rows that are not part of the state, so the last report is
+ *       kept.
  * </ol>
  *
  * <p>Only the state machine thread may call the methods whose names start with {@code on}.
@@ -45,12 +44,11 @@ final class HeapReporter {
     private static final int RELAXED_PAUSE_FACTOR = 10 * HeapMonitor.PAUSE_FACTOR;
 
     /** The tables whose rows are small or bounded, and therefore not worth encoding. */
-    private static final Set<TableDef<?>> EXEMPT_TABLES =
-            Features.tables().stream()
-                    .filter(spec -> !spec.memory().rejectsNewRowsWhenFull())
-                    .filter(spec -> spec.memory().rowBytes() == null)
-                    .<TableDef<?>>map(TableSpec::table)
-                    .collect(Collectors.toUnmodifiableSet());
+    private static final Set<TableDef<?>> EXEMPT_TABLES = Features.tables().stream()
+            .filter(spec -> !spec.memory().rejectsNewRowsWhenFull())
+            .filter(spec -> spec.memory().rowBytes() == null)
+            .<TableDef<?>>map(TableSpec::table)
+            .collect(Collectors.toUnmodifiableSet());
 
     private final HeapMonitor heap;
     private final ServerStatus.Heap unmeasured;
@@ -72,8 +70,7 @@ final class HeapReporter {
 
     HeapReporter(HeapMonitor heap) {
         this.heap = heap;
-        this.unmeasured =
-                new ServerStatus.Heap(heap.max(), Math.min(BASELINE_BYTES, heap.max() / 4), 0);
+        this.unmeasured = new ServerStatus.Heap(heap.max(), Math.min(BASELINE_BYTES, heap.max() / 4), 0);
         this.report = unmeasured;
     }
 
@@ -95,9 +92,7 @@ final class HeapReporter {
         Measurement latest = heap.lastMeasurement();
         // Another thread may have measured at any time since the last call. The size of the state
         // at that time is known only if it has hardly changed.
-        boolean isStateKnown =
-                !Objects.equals(latest, earlier)
-                        || Math.abs(state - previousStateBytes) <= max / 64;
+        boolean isStateKnown = !Objects.equals(latest, earlier) || Math.abs(state - previousStateBytes) <= max / 64;
         if (latest != null && !latest.equals(lastSeen) && isStateKnown) {
             use(latest, state);
         }
@@ -185,10 +180,7 @@ final class HeapReporter {
                 yield KEY_OVERHEAD_BYTES + pair.key().length() + (value == null ? 0 : value.length);
             }
             case RestoreChunk chunk -> chunk.bytes().length;
-            default ->
-                    EXEMPT_TABLES.contains(table)
-                            ? KEY_OVERHEAD_BYTES
-                            : ROW_OVERHEAD_BYTES + Json.write(row).length;
+            default -> EXEMPT_TABLES.contains(table) ? KEY_OVERHEAD_BYTES : ROW_OVERHEAD_BYTES + Json.write(row).length;
         };
     }
 }

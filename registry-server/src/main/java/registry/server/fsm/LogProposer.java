@@ -14,14 +14,12 @@ import registry.server.state.StateStore;
 import registry.server.upgrade.FeatureLevelGate;
 
 /**
- * A proposer that appends commands to the Raft log without any admission check, and waits for their
- * results.
+ * A proposer that appends commands to the Raft log without any admission check, and waits for their results.
  *
  * @param fsm provides the cluster time of the commands
  * @param clock provides the wall-clock time, with which commands timestamp health changes
  */
-public record LogProposer(Consensus consensus, Fsm fsm, Clock clock, WriteTimeout timeout)
-        implements Proposer {
+public record LogProposer(Consensus consensus, Fsm fsm, Clock clock, WriteTimeout timeout) implements Proposer {
     private static final Duration WRITE_TIMEOUT = Duration.ofSeconds(30);
 
     public LogProposer(Consensus consensus, Fsm fsm, Clock clock) {
@@ -31,20 +29,21 @@ public record LogProposer(Consensus consensus, Fsm fsm, Clock clock, WriteTimeou
     @Override
     @SuppressWarnings("unchecked") // The state machine returns the result of the op.
     public <R> R propose(Op<R> op) {
-        return (R) submit(GuardedOp.wrap(DedupOp.wrap(op, CommandCodec.typeOf(op).resultType())));
+        return (R)
+                submit(GuardedOp.wrap(DedupOp.wrap(op, CommandCodec.typeOf(op).resultType())));
     }
 
     /**
-     * Proposes a command that is not part of the write that the current thread is handling. The
-     * command does not carry the request ID of that write.
+     * Proposes a command that is not part of the write that the current thread is handling. The command does not carry
+     * the request ID of that write.
      */
     private void proposeOutsideWrite(Op<?> op) {
         submit(op);
     }
 
     /**
-     * Returns a proposer that appends a command to the Raft log only if every server supports the
-     * feature level that the command requires.
+     * Returns a proposer that appends a command to the Raft log only if every server supports the feature level that
+     * the command requires.
      */
     public Proposer gatedByFeatureLevel(StateStore store) {
         return new FeatureLevelGate(
@@ -60,10 +59,9 @@ public record LogProposer(Consensus consensus, Fsm fsm, Clock clock, WriteTimeou
         // Start any pending lock-delays before appending this command. They do not need to start
         // earlier, because they affect only later commands. If starting them fails, they stay
         // pending, and their keys still cannot be acquired.
-        fsm.startLockDelays()
-                .ifPresent(start -> {
-                    var _ = append(start);
-                });
+        fsm.startLockDelays().ifPresent(start -> {
+            var _ = append(start);
+        });
         return await(append(command));
     }
 
@@ -84,8 +82,7 @@ public record LogProposer(Consensus consensus, Fsm fsm, Clock clock, WriteTimeou
             Thread.currentThread().interrupt();
             throw new ApiException(
                     ApiException.Kind.UNKNOWN,
-                    "interrupted while waiting for the Raft log; the write may or may not "
-                            + "have been applied",
+                    "interrupted while waiting for the Raft log; the write may or may not " + "have been applied",
                     e);
         }
     }

@@ -19,16 +19,14 @@ import registry.server.state.Keys;
 import registry.server.state.Tx;
 
 /**
- * The size limit of the health history. The history is the health summary's only record of
- * disappearances and dismissals, so such entries are retained beyond the {@link #MAX_RECENT} newest
- * ones. When newer entries displace an entry:
+ * The size limit of the health history. The history is the health summary's only record of disappearances and
+ * dismissals, so such entries are retained beyond the {@link #MAX_RECENT} newest ones. When newer entries displace an
+ * entry:
  *
  * <ol>
- *   <li>The retained entries that it supersedes are deleted, so that they cannot become the latest
- *       again.
+ *   <li>The retained entries that it supersedes are deleted, so that they cannot become the latest again.
  *   <li>The entry is deleted, unless the summary still needs it.
- *   <li>If that leaves more than {@link #MAX_RETAINED} entries, the unneeded ones are deleted, and
- *       then the oldest.
+ *   <li>If that leaves more than {@link #MAX_RETAINED} entries, the unneeded ones are deleted, and then the oldest.
  * </ol>
  */
 @Deterministic
@@ -45,7 +43,9 @@ public final class HistoryRetention {
         if (excess <= 0) {
             return;
         }
-        long added = tx.placed().stream().filter(each -> each.table().equals(CHANGES)).count();
+        long added = tx.placed().stream()
+                .filter(each -> each.table().equals(CHANGES))
+                .count();
         if (added == 0) {
             return;
         }
@@ -68,8 +68,7 @@ public final class HistoryRetention {
         }
     }
 
-    private static void deleteIf(
-            Tx tx, List<HealthChange> retained, Predicate<HealthChange> condition) {
+    private static void deleteIf(Tx tx, List<HealthChange> retained, Predicate<HealthChange> condition) {
         for (HealthChange entry : retained.stream().filter(condition).toList()) {
             tx.delete(CHANGES, entry.id());
             retained.remove(entry);

@@ -36,37 +36,33 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * The {@code /v1/internal/ui} endpoints. They serve nodes with their services and checks, service
- * summaries, and the current indexes. The node and service responses follow Consul 1.9.8.
+ * The {@code /v1/internal/ui} endpoints. They serve nodes with their services and checks, service summaries, and the
+ * current indexes. The node and service responses follow Consul 1.9.8.
  */
 public final class UiEndpoint {
 
-    public static final ServerRoute<UiEndpoint> NODES =
-            ServerRoute.query("/v1/internal/ui/nodes", UiEndpoint::nodes, "filter")
-                    .with(RouteFlag.NAMESPACED, RouteFlag.ADDRESSES);
+    public static final ServerRoute<UiEndpoint> NODES = ServerRoute.query(
+                    "/v1/internal/ui/nodes", UiEndpoint::nodes, "filter")
+            .with(RouteFlag.NAMESPACED, RouteFlag.ADDRESSES);
 
     /** The internal route that returns the {@link Counts} for a server's metrics. */
-    public static final ServerRoute<UiEndpoint> COUNTS =
-            ServerRoute.unfilteredQuery(
-                    "Internal.Counts",
-                    ServerRoute.Check.needs(Permission.read(Resource.OPERATOR, "")),
-                    (_, _) -> ReadPlan.now((state, _) -> count(state)));
+    public static final ServerRoute<UiEndpoint> COUNTS = ServerRoute.unfilteredQuery(
+            "Internal.Counts",
+            ServerRoute.Check.needs(Permission.read(Resource.OPERATOR, "")),
+            (_, _) -> ReadPlan.now((state, _) -> count(state)));
 
-    public static final List<ServerRoute<UiEndpoint>> ROUTES =
-            List.of(
-                    NODES,
-                    COUNTS,
-                    ServerRoute.query("/v1/internal/ui/node/", UiEndpoint::node)
-                            .with(RouteFlag.NAMESPACED, RouteFlag.ADDRESSES, RouteFlag.OF_NODE),
-                    ServerRoute.query("/v1/internal/ui/services", UiEndpoint::services, "filter")
-                            .with(RouteFlag.NAMESPACED),
-                    ServerRoute.query("/v1/internal/ui/indexes", UiEndpoint::indexes)
-                            .with(RouteFlag.NAMESPACED));
+    public static final List<ServerRoute<UiEndpoint>> ROUTES = List.of(
+            NODES,
+            COUNTS,
+            ServerRoute.query("/v1/internal/ui/node/", UiEndpoint::node)
+                    .with(RouteFlag.NAMESPACED, RouteFlag.ADDRESSES, RouteFlag.OF_NODE),
+            ServerRoute.query("/v1/internal/ui/services", UiEndpoint::services, "filter")
+                    .with(RouteFlag.NAMESPACED),
+            ServerRoute.query("/v1/internal/ui/indexes", UiEndpoint::indexes).with(RouteFlag.NAMESPACED));
 
     private static final String EXTERNAL_SOURCE = "external-source";
 
-    private static final List<String> CATALOG_KEYS =
-            List.of(IndexKeys.NODES, IndexKeys.SERVICES, IndexKeys.CHECKS);
+    private static final List<String> CATALOG_KEYS = List.of(IndexKeys.NODES, IndexKeys.SERVICES, IndexKeys.CHECKS);
 
     /** The index keys whose maximum is reported as the catalog's index. */
     private static final List<String> CATALOG_AND_HISTORY_KEYS =
@@ -87,16 +83,15 @@ public final class UiEndpoint {
     /** Serves {@code /v1/internal/ui/nodes}, sorted by name. */
     ReadPlan nodes(ServerRequest request) {
         Predicate<NodeInfo> filter = Filter.of(request.first("filter"), NodeInfo.class);
-        return query((state, _) ->
-                state.table(CatalogTable.NODES).rows().values().stream()
-                        .map(node -> info(state, node))
-                        .filter(filter)
-                        .toList());
+        return query((state, _) -> state.table(CatalogTable.NODES).rows().values().stream()
+                .map(node -> info(state, node))
+                .filter(filter)
+                .toList());
     }
 
     /**
-     * Serves {@code /v1/internal/ui/node/NAME}: the node with its services and checks, or status
-     * 404 if the node does not exist.
+     * Serves {@code /v1/internal/ui/node/NAME}: the node with its services and checks, or status 404 if the node does
+     * not exist.
      */
     ReadPlan node(ServerRequest request) {
         String name = request.name("node name");
@@ -138,19 +133,15 @@ public final class UiEndpoint {
     /** Serves {@code /v1/internal/ui/services}, sorted by name. */
     ReadPlan services(ServerRequest request) {
         Predicate<ServiceEntry> filter = Filter.of(request.first("filter"), ServiceEntry.class);
-        return query((state, _) ->
-                state.table(CatalogTable.INSTANCES).rows().values().stream()
-                        .map(instance -> CatalogTable.entry(state, instance))
-                        .filter(filter)
-                        .collect(
-                                Collectors.groupingBy(
-                                        entry -> entry.service().service(),
-                                        () -> new TreeMap<>(Keys.BYTES),
-                                        Collectors.toList()))
-                        .values()
-                        .stream()
-                        .map(UiEndpoint::summary)
-                        .toList());
+        return query((state, _) -> state.table(CatalogTable.INSTANCES).rows().values().stream()
+                .map(instance -> CatalogTable.entry(state, instance))
+                .filter(filter)
+                .collect(Collectors.groupingBy(
+                        entry -> entry.service().service(), () -> new TreeMap<>(Keys.BYTES), Collectors.toList()))
+                .values()
+                .stream()
+                .map(UiEndpoint::summary)
+                .toList());
     }
 
     private static Summary summary(List<ServiceEntry> entries) {
@@ -169,8 +160,7 @@ public final class UiEndpoint {
             }
             for (HealthCheck check : entry.checks()) {
                 // Count each node-level check once, even if the node has several instances.
-                if (entries.size() == 1
-                        || counted.add(Keys.join(Keys.fold(check.node()), check.checkId()))) {
+                if (entries.size() == 1 || counted.add(Keys.join(Keys.fold(check.node()), check.checkId()))) {
                     states.merge(check.status(), 1, Integer::sum);
                 }
             }
@@ -194,13 +184,16 @@ public final class UiEndpoint {
     }
 
     /**
-     * The indexes of the catalog, the KV store and the sessions. The web UI uses them to watch all
-     * three with one blocking query.
+     * The indexes of the catalog, the KV store and the sessions. The web UI uses them to watch all three with one
+     * blocking query.
      */
     private record Indexes(long catalog, long keys, long sessions) {
         static Indexes of(State state) {
             return new Indexes(
-                    CATALOG_AND_HISTORY_KEYS.stream().mapToLong(state::index).max().orElse(0),
+                    CATALOG_AND_HISTORY_KEYS.stream()
+                            .mapToLong(state::index)
+                            .max()
+                            .orElse(0),
                     KvTable.storeIndex(state),
                     state.index(SessionTable.SESSIONS.name()));
         }
@@ -210,16 +203,12 @@ public final class UiEndpoint {
         }
     }
 
-    /**
-     * Serves {@code /v1/internal/ui/indexes}: the current indexes of the catalog, the KV store and
-     * the sessions.
-     */
+    /** Serves {@code /v1/internal/ui/indexes}: the current indexes of the catalog, the KV store and the sessions. */
     ReadPlan indexes(ServerRequest request) {
         var watches = new ArrayList<>(CATALOG_AND_HISTORY_KEYS);
         watches.add(KvTable.watchTree(""));
         watches.add(SessionTable.SESSIONS.name());
-        return ReadPlan.of(
-                watches, state -> Indexes.of(state).last(), (state, _) -> Indexes.of(state));
+        return ReadPlan.of(watches, state -> Indexes.of(state).last(), (state, _) -> Indexes.of(state));
     }
 
     private static ReadPlan query(ReadPlan.Query query) {

@@ -15,42 +15,37 @@ import registry.common.identity.ServerStatus;
 /**
  * The protocol by which a server without a cluster joins an existing one or bootstraps a new one.
  *
- * <p>A <em>bootstrap vote</em> consists of a new cluster ID and the Raft IDs of the initial voters.
- * Votes are ordered by cluster ID. A server syncs its vote to disk before publishing it. Each
- * server calls {@link #next} repeatedly with the metadata of the other live servers:
+ * <p>A <em>bootstrap vote</em> consists of a new cluster ID and the Raft IDs of the initial voters. Votes are ordered
+ * by cluster ID. A server syncs its vote to disk before publishing it. Each server calls {@link #next} repeatedly with
+ * the metadata of the other live servers:
  *
  * <ol>
  *   <li>If the server has not voted and exactly one cluster exists, it joins that cluster.
- *   <li>If it sees neither a cluster nor a vote, the server waits until it knows {@code
- *       bootstrap_expect} servers with the same setting. The {@code bootstrap_expect} servers with
- *       the lowest Raft IDs become the initial voters. The voter with the lowest ID casts the first
- *       vote. With {@code bootstrap_expect} 1, the server votes for itself once it has stopped
- *       looking for an existing cluster.
- *   <li>A server without a vote casts the lowest visible vote that names it. If none does, it waits
- *       for the cluster to form, and then joins it in step 1.
- *   <li>A server starts Raft when all initial voters have cast the same vote, or when another
- *       server is already running the cluster that it voted for.
- *   <li>A vote is <em>dead</em> if one of its voters has cast a lower vote or belongs to another
- *       cluster. Only then does a server abandon it: for the existing cluster if there is exactly
- *       one, or, if there is none, for the lowest visible lower vote that names the server.
+ *   <li>If it sees neither a cluster nor a vote, the server waits until it knows {@code bootstrap_expect} servers with
+ *       the same setting. The {@code bootstrap_expect} servers with the lowest Raft IDs become the initial voters. The
+ *       voter with the lowest ID casts the first vote. With {@code bootstrap_expect} 1, the server votes for itself
+ *       once it has stopped looking for an existing cluster.
+ *   <li>A server without a vote casts the lowest visible vote that names it. If none does, it waits for the cluster to
+ *       form, and then joins it in step 1.
+ *   <li>A server starts Raft when all initial voters have cast the same vote, or when another server is already running
+ *       the cluster that it voted for.
+ *   <li>A vote is <em>dead</em> if one of its voters has cast a lower vote or belongs to another cluster. Only then
+ *       does a server abandon it: for the existing cluster if there is exactly one, or, if there is none, for the
+ *       lowest visible lower vote that names the server.
  * </ol>
  *
- * <p><b>Safety.</b> A server's votes only descend, so the first server to abandon a vote has seen a
- * voter that has never cast it and never will. A vote that all of its voters have cast is therefore
- * never abandoned, and two votes that share a voter cannot both succeed, however outdated the
- * servers' views are. Any two votes share a voter if {@code bootstrap_expect} exceeds half the
- * servers.
+ * <p><b>Safety.</b> A server's votes only descend, so the first server to abandon a vote has seen a voter that has
+ * never cast it and never will. A vote that all of its voters have cast is therefore never abandoned, and two votes
+ * that share a voter cannot both succeed, however outdated the servers' views are. Any two votes share a voter if
+ * {@code bootstrap_expect} exceeds half the servers.
  *
- * <p><b>Progress.</b> Once all voters see each other, a vote that is neither unanimous nor dead
- * waits only for voters that hold a higher vote, so the votes cannot wait in a cycle. The lowest
- * vote dies only if another one succeeds.
+ * <p><b>Progress.</b> Once all voters see each other, a vote that is neither unanimous nor dead waits only for voters
+ * that hold a higher vote, so the votes cannot wait in a cycle. The lowest vote dies only if another one succeeds.
  *
- * <p>A lost initial voter, different {@code bootstrap_expect} values and multiple clusters need an
- * operator.
+ * <p>A lost initial voter, different {@code bootstrap_expect} values and multiple clusters need an operator.
  */
 final class Bootstrap {
-    private static final Comparator<BootstrapVote> VOTE_ORDER =
-            Comparator.comparing(BootstrapVote::clusterId);
+    private static final Comparator<BootstrapVote> VOTE_ORDER = Comparator.comparing(BootstrapVote::clusterId);
 
     /**
      * The part of a server's status that matters here.
@@ -59,32 +54,27 @@ final class Bootstrap {
      */
     record Participant(String raftId, String clusterId, int expect, BootstrapVote vote) {
         static Participant of(ServerStatus status) {
-            return new Participant(
-                    status.raftId(), status.clusterId(), status.expect(), status.vote());
+            return new Participant(status.raftId(), status.clusterId(), status.expect(), status.vote());
         }
     }
 
     private Bootstrap() {}
 
     /**
-     * Returns this server's next bootstrap step. This method has no side effects, except that it
-     * may call {@code newId}.
+     * Returns this server's next bootstrap step. This method has no side effects, except that it may call
+     * {@code newId}.
      *
      * @param others the other servers that are alive according to gossip
-     * @param mayBootstrapAlone whether this server has finished looking for an existing cluster.
-     *     Used only if {@code bootstrap_expect} is 1.
+     * @param mayBootstrapAlone whether this server has finished looking for an existing cluster. Used only if
+     *     {@code bootstrap_expect} is 1.
      * @param newId generates the ID of a new cluster
      */
     static Action next(
-            Participant self,
-            Collection<Participant> others,
-            boolean mayBootstrapAlone,
-            Supplier<String> newId) {
-        Set<String> clusters =
-                others.stream()
-                        .map(Participant::clusterId)
-                        .filter(id -> !id.isEmpty())
-                        .collect(Collectors.toSet());
+            Participant self, Collection<Participant> others, boolean mayBootstrapAlone, Supplier<String> newId) {
+        Set<String> clusters = others.stream()
+                .map(Participant::clusterId)
+                .filter(id -> !id.isEmpty())
+                .collect(Collectors.toSet());
         if (self.vote().isCast()) {
             return afterVote(self, others, clusters);
         }
@@ -99,8 +89,7 @@ final class Bootstrap {
         return chooseVote(self, others, newId);
     }
 
-    private static Action afterVote(
-            Participant self, Collection<Participant> others, Set<String> clusters) {
+    private static Action afterVote(Participant self, Collection<Participant> others, Set<String> clusters) {
         BootstrapVote localVote = self.vote();
         if (clusters.contains(localVote.clusterId())) {
             return new Action.StartRaft();
@@ -131,8 +120,7 @@ final class Bootstrap {
         return vote.isCast() && VOTE_ORDER.compare(vote, than) < 0;
     }
 
-    private static Optional<BootstrapVote> lowestVoteNaming(
-            Participant self, Collection<Participant> others) {
+    private static Optional<BootstrapVote> lowestVoteNaming(Participant self, Collection<Participant> others) {
         return others.stream()
                 .map(Participant::vote)
                 .filter(vote -> vote.initialVoters().contains(self.raftId()))
@@ -148,18 +136,15 @@ final class Bootstrap {
     private static Action join(Set<String> clusters) {
         return clusters.size() == 1
                 ? new Action.Join(clusters.iterator().next())
-                : conflict(
-                        "cannot choose a cluster to join because the gossip pool contains "
-                                + "multiple clusters: "
-                                + clusters);
+                : conflict("cannot choose a cluster to join because the gossip pool contains "
+                        + "multiple clusters: "
+                        + clusters);
     }
 
-    private static Action chooseVote(
-            Participant self, Collection<Participant> others, Supplier<String> newId) {
+    private static Action chooseVote(Participant self, Collection<Participant> others, Supplier<String> newId) {
         if (self.expect() == 0) {
             return waitFor(
-                    "no existing cluster found, and bootstrap_expect is not set. "
-                            + ServerStatus.CONNECTION_ADVICE);
+                    "no existing cluster found, and bootstrap_expect is not set. " + ServerStatus.CONNECTION_ADVICE);
         }
         if (others.stream().anyMatch(other -> other.vote().isCast())) {
             return castOrWait(lowestVoteNaming(self, others));
@@ -169,11 +154,10 @@ final class Bootstrap {
             if (other.expect() == self.expect()) {
                 eligible.add(other.raftId());
             } else if (other.expect() != 0) {
-                return conflict(
-                        ("servers have different bootstrap_expect values: %d on this server, %d "
-                                        + "on the server with Raft ID %s; use the same value on "
-                                        + "all servers")
-                                .formatted(self.expect(), other.expect(), other.raftId()));
+                return conflict(("servers have different bootstrap_expect values: %d on this server, %d "
+                                + "on the server with Raft ID %s; use the same value on "
+                                + "all servers")
+                        .formatted(self.expect(), other.expect(), other.raftId()));
             }
         }
         if (eligible.size() < self.expect()) {
@@ -194,15 +178,14 @@ final class Bootstrap {
                 .formatted(missing, vote.initialVoters().size(), ServerStatus.CONNECTION_ADVICE);
     }
 
-    private static String describeMissingServers(
-            int found, int expect, Collection<Participant> others) {
+    private static String describeMissingServers(int found, int expect, Collection<Participant> others) {
         String summary = "found %d of %d expected servers".formatted(found, expect);
-        long withoutSetting = others.stream().filter(other -> other.expect() == 0).count();
+        long withoutSetting =
+                others.stream().filter(other -> other.expect() == 0).count();
         if (withoutSetting > 0) {
-            summary +=
-                    (", not counting %d without bootstrap_expect. If this is a new cluster, "
-                                    + "restart each such server with bootstrap_expect = %d")
-                            .formatted(withoutSetting, expect);
+            summary += (", not counting %d without bootstrap_expect. If this is a new cluster, "
+                            + "restart each such server with bootstrap_expect = %d")
+                    .formatted(withoutSetting, expect);
         }
         return summary + ". " + ServerStatus.CONNECTION_ADVICE;
     }

@@ -27,9 +27,8 @@ import registry.server.raft.RaftStorage;
 import registry.server.raft.StateMachine;
 
 /**
- * The {@link Consensus} implementation for servers that discover each other through gossip. It only
- * reads the Raft node and the latest view of {@link ClusterDriver}. While Raft is not running,
- * requests fail because there is no leader.
+ * The {@link Consensus} implementation for servers that discover each other through gossip. It only reads the Raft node
+ * and the latest view of {@link ClusterDriver}. While Raft is not running, requests fail because there is no leader.
  */
 public final class ClusterConsensus implements Consensus {
     private final StateMachine stateMachine;
@@ -37,17 +36,15 @@ public final class ClusterConsensus implements Consensus {
     private final VoterManager voters;
 
     /**
-     * Starts looking for a cluster to join or bootstrap. If the server already belongs to a cluster
-     * or can bootstrap alone, Raft is started before this constructor returns.
+     * Starts looking for a cluster to join or bootstrap. If the server already belongs to a cluster or can bootstrap
+     * alone, Raft is started before this constructor returns.
      *
      * @param stateMachine the state machine, which must be empty
      * @param transport the transport on which Raft is served; the caller opens its port
-     * @param members the gossip members. If there are {@linkplain MembershipView#hasSeeds seeds},
-     *     the server contacts them before it bootstraps or votes.
-     * @param publisher gossips this server's metadata in place of that of the previous call. It
-     *     must not block.
-     * @throws IOException if the data on disk is unusable; the message describes the problem and
-     *     the remedy
+     * @param members the gossip members. If there are {@linkplain MembershipView#hasSeeds seeds}, the server contacts
+     *     them before it bootstraps or votes.
+     * @param publisher gossips this server's metadata in place of that of the previous call. It must not block.
+     * @throws IOException if the data on disk is unusable; the message describes the problem and the remedy
      */
     public ClusterConsensus(
             RaftStorage storage,
@@ -59,39 +56,31 @@ public final class ClusterConsensus implements Consensus {
             RaftListener listener)
             throws IOException {
         this.stateMachine = stateMachine;
-        this.driver =
-                new ClusterDriver(
-                        storage, config, stateMachine, transport, members, publisher, listener);
+        this.driver = new ClusterDriver(storage, config, stateMachine, transport, members, publisher, listener);
         this.voters = driver.voters();
     }
 
     /** Returns the node of a Raft ID. If it is unknown, the Raft ID stands in for the node ID. */
     private Server server(String raftId) {
         ClusterView view = driver.view();
-        Optional<Server> known =
-                raftId.equals(view.self().raftId())
-                        ? Optional.of(view.self())
-                        : view.notes().server(raftId);
+        Optional<Server> known = raftId.equals(view.self().raftId())
+                ? Optional.of(view.self())
+                : view.notes().server(raftId);
         return known.orElseGet(() -> new Server(raftId, raftId, "", ""));
     }
 
     private Peer resolve(Peer peer) {
         Server server = server(peer.id());
-        return new Peer(
-                server.nodeId(), server.name(), server.address(), peer.leader(), peer.voter());
+        return new Peer(server.nodeId(), server.name(), server.address(), peer.leader(), peer.voter());
     }
 
     @Override
     public List<PeerLevel> featureLevels() {
         return queryRaft(
-                node ->
-                        node.members().peers().stream()
-                                .map(peer ->
-                                        new PeerLevel(
-                                                peer.id(),
-                                                resolve(peer),
-                                                node.members().featureLevel(peer.id())))
-                                .toList(),
+                node -> node.members().peers().stream()
+                        .map(peer -> new PeerLevel(
+                                peer.id(), resolve(peer), node.members().featureLevel(peer.id())))
+                        .toList(),
                 List.of());
     }
 
@@ -114,7 +103,8 @@ public final class ClusterConsensus implements Consensus {
     @Override
     public List<ServerStatus> statuses() {
         ClusterView view = driver.view();
-        return Stream.concat(Stream.of(view.status()), view.responses().stream()).toList();
+        return Stream.concat(Stream.of(view.status()), view.responses().stream())
+                .toList();
     }
 
     @Override
@@ -151,15 +141,12 @@ public final class ClusterConsensus implements Consensus {
 
     @Override
     public CompletableFuture<Object> propose(byte[] command) {
-        return queryRaft(
-                node -> node.propose(command),
-                CompletableFuture.failedFuture(ApiException.noLeader()));
+        return queryRaft(node -> node.propose(command), CompletableFuture.failedFuture(ApiException.noLeader()));
     }
 
     @Override
     public CompletableFuture<Void> readIndex() {
-        return queryRaft(
-                JraftNode::readIndex, CompletableFuture.failedFuture(ApiException.noLeader()));
+        return queryRaft(JraftNode::readIndex, CompletableFuture.failedFuture(ApiException.noLeader()));
     }
 
     @Override
@@ -239,15 +226,9 @@ public final class ClusterConsensus implements Consensus {
 
     @Override
     public SortedMap<String, String> stats() {
-        SortedMap<String, String> stats =
-                queryRaft(
-                        JraftNode::stats,
-                        new TreeMap<>(
-                                Map.of(
-                                        "raft_id",
-                                        driver.view().self().raftId(),
-                                        "state",
-                                        "Follower")));
+        SortedMap<String, String> stats = queryRaft(
+                JraftNode::stats,
+                new TreeMap<>(Map.of("raft_id", driver.view().self().raftId(), "state", "Follower")));
         stats.put("feature_level_required", String.valueOf(stateMachine.requiredFeatureLevel()));
         stats.put("feature_level_supported", String.valueOf(stateMachine.supportedFeatureLevel()));
         return stats;

@@ -43,8 +43,8 @@ import registry.server.raft.StateMachine;
 import registry.server.raft.WriteTimeout;
 
 /**
- * The loop that connects {@link ClusterRules} to the disk, gossip and JRaft. Each round builds a
- * {@link ClusterView}, publishes the status that follows from it, and performs the next action.
+ * The loop that connects {@link ClusterRules} to the disk, gossip and JRaft. Each round builds a {@link ClusterView},
+ * publishes the status that follows from it, and performs the next action.
  */
 final class ClusterDriver implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ClusterDriver.class);
@@ -55,8 +55,7 @@ final class ClusterDriver implements AutoCloseable {
     private static final Duration STARTUP_INTERVAL = Duration.ofMillis(200);
 
     private static final int MAX_CALLERS = 8;
-    private static final WriteTimeout CONFIRMATION_TIMEOUT =
-            new WriteTimeout(Duration.ofSeconds(30), CLOCK);
+    private static final WriteTimeout CONFIRMATION_TIMEOUT = new WriteTimeout(Duration.ofSeconds(30), CLOCK);
 
     private final ServerConfig config;
     private final RaftStorage storage;
@@ -76,11 +75,10 @@ final class ClusterDriver implements AutoCloseable {
     private final LogRateLimiter logLimiter = new LogRateLimiter(Duration.ofSeconds(10));
 
     /**
-     * The addresses of the servers that have polled this one. A reinstalled server without join
-     * addresses meets its former cluster by polling them in return.
+     * The addresses of the servers that have polled this one. A reinstalled server without join addresses meets its
+     * former cluster by polling them in return.
      */
-    private final Map<String, Boolean> callers =
-            Collections.synchronizedMap(new LruMap<>(MAX_CALLERS));
+    private final Map<String, Boolean> callers = Collections.synchronizedMap(new LruMap<>(MAX_CALLERS));
 
     /** The lock that makes a client's write and the abandonment of a cluster exclude each other. */
     private final Object provisionalLock = new Object();
@@ -123,12 +121,9 @@ final class ClusterDriver implements AutoCloseable {
         this.notes = new NoteStore(storage, config.dataDir());
         this.peersFile = new PeersFile(config, storage.hasHistory());
         this.isDiscoveryFinished = !storage.hasHistory();
-        this.poller =
-                new ServerStatusPoller(
-                        transport, config.datacenter(), config.nodeId(), address, loop::wake);
+        this.poller = new ServerStatusPoller(transport, config.datacenter(), config.nodeId(), address, loop::wake);
         step();
-        transport.serve(
-                ServerStatusPoller.service(config.nodeId(), () -> view().status(), this::onCaller));
+        transport.serve(ServerStatusPoller.service(config.nodeId(), () -> view().status(), this::onCaller));
         members.onChange(loop::wake);
         loop.start();
     }
@@ -139,7 +134,8 @@ final class ClusterDriver implements AutoCloseable {
     }
 
     /** Returns the Raft node, or null while Raft is not running. */
-    @Nullable JraftNode raft() {
+    @Nullable
+    JraftNode raft() {
         return raft;
     }
 
@@ -169,10 +165,8 @@ final class ClusterDriver implements AutoCloseable {
             if (raft == null) {
                 throw ApiException.noLeader();
             }
-            written =
-                    Objects.requireNonNullElseGet(
-                            confirmation,
-                            () -> CompletableFuture.runAsync(storage::confirm, DiskIo.EXECUTOR));
+            written = Objects.requireNonNullElseGet(
+                    confirmation, () -> CompletableFuture.runAsync(storage::confirm, DiskIo.EXECUTOR));
             confirmation = written;
         }
         try {
@@ -194,9 +188,7 @@ final class ClusterDriver implements AutoCloseable {
     }
 
     private void onCaller(String caller) {
-        if (looksForFormerCluster()
-                && IpAddresses.isIpWithPort(caller)
-                && callers.put(caller, true) == null) {
+        if (looksForFormerCluster() && IpAddresses.isIpWithPort(caller) && callers.put(caller, true) == null) {
             loop.wake();
         }
     }
@@ -217,9 +209,7 @@ final class ClusterDriver implements AutoCloseable {
         poller.poll(addresses);
         reportOtherClusters(current);
         reportAclMismatches(current);
-        return current.phase() == Phase.ACTIVE || current.status().needsOperator()
-                ? INTERVAL
-                : STARTUP_INTERVAL;
+        return current.phase() == Phase.ACTIVE || current.status().needsOperator() ? INTERVAL : STARTUP_INTERVAL;
     }
 
     /** Performs one action, and returns whether it has changed this server's own state. */
@@ -324,8 +314,7 @@ final class ClusterDriver implements AutoCloseable {
         if (!node.isLeader()) {
             voters.onFollowing(now);
         }
-        Optional<String> leader =
-                node.members().leaderId().filter(id -> isLeader || !id.equals(storage.raftId()));
+        Optional<String> leader = node.members().leaderId().filter(id -> isLeader || !id.equals(storage.raftId()));
         return new ClusterView.RaftState(
                 new ServerStatus.Raft(
                         leader.orElse(""),
@@ -342,9 +331,7 @@ final class ClusterDriver implements AutoCloseable {
         SortedMap<String, String> metadata = new TreeMap<>();
         metadata.put(MembershipView.CLUSTER_ID, current.raft() == null ? "" : current.clusterId());
         if (current.local().resources().diskStalled()) {
-            metadata.put(
-                    MembershipView.DISK_STALLED,
-                    "writes to the data directory are stalled; check the disk");
+            metadata.put(MembershipView.DISK_STALLED, "writes to the data directory are stalled; check the disk");
             if (!published.containsKey(MembershipView.DISK_STALLED)) {
                 log.warn("disk write is stalled: data_dir={}", config.dataDir());
             }
@@ -359,8 +346,7 @@ final class ClusterDriver implements AutoCloseable {
             node.members().connectOnly(current.raftConnections());
             node.maintain();
             boolean isAlone =
-                    state.learners().isEmpty()
-                            && state.status().voters().equals(List.of(storage.raftId()));
+                    state.learners().isEmpty() && state.status().voters().equals(List.of(storage.raftId()));
             notes.setHasPeers(!isAlone);
             updateHeaps(current, state);
         }
@@ -370,10 +356,9 @@ final class ClusterDriver implements AutoCloseable {
     private void updateHeaps(ClusterView current, ClusterView.RaftState state) {
         Map<String, ServerStatus.Heap> next = new HashMap<>();
         for (Server server : current.notes().servers()) {
-            ServerStatus.Heap reported =
-                    current.peer(server.raftId())
-                            .map(peer -> peer.resources().heap())
-                            .orElse(heaps.get(server.nodeId()));
+            ServerStatus.Heap reported = current.peer(server.raftId())
+                    .map(peer -> peer.resources().heap())
+                    .orElse(heaps.get(server.nodeId()));
             if (reported != null && state.hasPeer(server.raftId())) {
                 next.put(server.nodeId(), reported);
             }
@@ -431,24 +416,22 @@ final class ClusterDriver implements AutoCloseable {
     private void remember(Action.Remember remember) throws IOException {
         remember.notes().dismissed().stream()
                 .filter(recovery -> !notes.notes().dismissed().contains(recovery))
-                .forEach(recovery ->
-                        log.warn(
-                                "this cluster keeps running despite a recovery with peers.json: recovered_cluster_id={}",
-                                recovery.newClusterId()));
+                .forEach(recovery -> log.warn(
+                        "this cluster keeps running despite a recovery with peers.json: recovered_cluster_id={}",
+                        recovery.newClusterId()));
         notes.set(remember.notes());
     }
 
     private void startRaft() throws IOException {
-        JraftNode started =
-                new JraftNode(
-                        storage,
-                        config,
-                        stateMachine,
-                        storage::halt,
-                        transport,
-                        this::socketAddress,
-                        () -> view().mayVote(),
-                        listener);
+        JraftNode started = new JraftNode(
+                storage,
+                config,
+                stateMachine,
+                storage::halt,
+                transport,
+                this::socketAddress,
+                () -> view().mayVote(),
+                listener);
         raft = started;
         if (closed) {
             started.close();
@@ -489,12 +472,11 @@ final class ClusterDriver implements AutoCloseable {
             stateMachine.load(new ByteArrayInputStream(empty.toByteArray()));
         }
         try {
-            notes.reloadAfter(() ->
-                    log.warn(
-                            "set the Raft data aside to join as a new server: reason=\"{}\" cluster_id={} moved_to={}",
-                            rejoin.reason(),
-                            rejoin.clusterId(),
-                            storage.setAside(rejoin.clusterId())));
+            notes.reloadAfter(() -> log.warn(
+                    "set the Raft data aside to join as a new server: reason=\"{}\" cluster_id={} moved_to={}",
+                    rejoin.reason(),
+                    rejoin.clusterId(),
+                    storage.setAside(rejoin.clusterId())));
         } catch (IOException e) {
             // The log cannot be passed to JRaft a second time, so only a restart can continue.
             storage.halt("failed to set the Raft data aside", e);

@@ -21,9 +21,9 @@ import registry.server.identity.Bootstrap.Participant;
 import registry.server.state.FeatureLevels;
 
 /**
- * The rules that decide which cluster a server belongs to and whether it may vote, as a function
- * from a {@link ClusterView} to an {@link Action}. {@code docs/internals/cluster-identity.md} lists
- * the rules and their reasons.
+ * The rules that decide which cluster a server belongs to and whether it may vote, as a function from a
+ * {@link ClusterView} to an {@link Action}. {@code docs/internals/cluster-identity.md} lists the rules and their
+ * reasons.
  */
 final class ClusterRules {
     /** The file whose deletion overrides a suspension, relative to the data directory. */
@@ -33,9 +33,7 @@ final class ClusterRules {
 
     private ClusterRules() {}
 
-    /**
-     * Returns the next action. Has no side effects, except that it may call {@code newClusterId}.
-     */
+    /** Returns the next action. Has no side effects, except that it may call {@code newClusterId}. */
     static Action next(ClusterView view, Supplier<String> newClusterId) {
         ClusterNotes notes = NoteRules.update(view);
         if (!notes.equals(view.notes())) {
@@ -55,11 +53,10 @@ final class ClusterRules {
             case NODE_ID_CHANGED -> Optional.of(nodeIdProblem(view));
             case SUSPENDED -> Optional.of(suspensionProblem(view));
             case EMPTY ->
-                    bootstrap(view, () -> "") instanceof Action.Wait wait
-                            ? Optional.of(
-                                    "server %s has not joined a cluster: %s"
-                                            .formatted(view.self().name(), wait.reason()))
-                            : Optional.empty();
+                bootstrap(view, () -> "") instanceof Action.Wait wait
+                        ? Optional.of("server %s has not joined a cluster: %s"
+                                .formatted(view.self().name(), wait.reason()))
+                        : Optional.empty();
             case RECOVERING, STARTING, ACTIVE -> Optional.empty();
         };
     }
@@ -121,9 +118,8 @@ final class ClusterRules {
     }
 
     /**
-     * Returns whether a starting server may vote. It need not wait for its join addresses if the
-     * cluster has a leader, or if all current and former servers are present, because either fact
-     * dismisses a claim by any of these servers.
+     * Returns whether a starting server may vote. It need not wait for its join addresses if the cluster has a leader,
+     * or if all current and former servers are present, because either fact dismisses a claim by any of these servers.
      */
     private static boolean hasHeardEnough(ClusterView view) {
         List<Server> known = view.notes().servers();
@@ -136,8 +132,8 @@ final class ClusterRules {
     }
 
     /**
-     * Returns whether a server responds and knows this one at its address. A copy of this server
-     * fails that test, and so waits until gossip has checked it for a conflict.
+     * Returns whether a server responds and knows this one at its address. A copy of this server fails that test, and
+     * so waits until gossip has checked it for a conflict.
      */
     private static boolean isPresent(ClusterView view, Server server) {
         return view.peer(server.raftId())
@@ -147,18 +143,16 @@ final class ClusterRules {
 
     /** Returns the move of a server that has nothing to lose, if there is one. */
     private static Optional<Action> betterCluster(ClusterView view) {
-        boolean isStranded =
-                !view.disk().hasHistory()
-                        && !view.vote().isCast()
-                        && hasDiscoveryTimedOut(view)
-                        && view.peers().stream().noneMatch(ServerStatus::isServing);
+        boolean isStranded = !view.disk().hasHistory()
+                && !view.vote().isCast()
+                && hasDiscoveryTimedOut(view)
+                && view.peers().stream().noneMatch(ServerStatus::isServing);
         for (ServerStatus other : view.responses()) {
             if (!other.hasLeader() || other.clusterId().equals(view.clusterId())) {
                 continue;
             }
             if (view.disk().provisional() && !other.provisional() && isFormerCluster(view, other)) {
-                return rejoin(
-                        view, other, "this server was reinstalled and has met its former cluster");
+                return rejoin(view, other, "this server was reinstalled and has met its former cluster");
             }
             if (isStranded && isAtJoinAddress(view, other)) {
                 return rejoin(view, other, "this server is empty and its cluster is unreachable");
@@ -178,8 +172,8 @@ final class ClusterRules {
     }
 
     /**
-     * Returns whether another cluster once had a server that this one replaces. Two of three facts
-     * must agree, because each also occurs by chance: the name, the address, and the join address.
+     * Returns whether another cluster once had a server that this one replaces. Two of three facts must agree, because
+     * each also occurs by chance: the name, the address, and the join address.
      */
     private static boolean isFormerCluster(ClusterView view, ServerStatus other) {
         boolean isConfigured = isAtJoinAddress(view, other);
@@ -194,8 +188,8 @@ final class ClusterRules {
     }
 
     /**
-     * Waits for the cluster's leader. The discovery timeout must pass first, so that the leader
-     * cannot owe its quorum to the previous process on this data directory.
+     * Waits for the cluster's leader. The discovery timeout must pass first, so that the leader cannot owe its quorum
+     * to the previous process on this data directory.
      */
     private static Action rejoinAsNewServer(ClusterView view) {
         if (!hasDiscoveryTimedOut(view)) {
@@ -209,11 +203,10 @@ final class ClusterRules {
     }
 
     private static Action recover(ClusterView view, Supplier<String> newClusterId) {
-        Set<String> present =
-                view.peers().stream()
-                        .filter(ServerStatus::isServing)
-                        .map(ServerStatus::raftId)
-                        .collect(Collectors.toSet());
+        Set<String> present = view.peers().stream()
+                .filter(ServerStatus::isServing)
+                .map(ServerStatus::raftId)
+                .collect(Collectors.toSet());
         for (ServerStatus other : view.responses()) {
             List<String> voters = other.raft().voters();
             String name = other.server().name();
@@ -233,50 +226,42 @@ final class ClusterRules {
                         "the cluster was already recovered, and server " + name + " belongs to it");
             }
         }
-        boolean knowsOthers = view.discovery().hasSeeds() || !view.notes().servers().isEmpty();
+        boolean knowsOthers =
+                view.discovery().hasSeeds() || !view.notes().servers().isEmpty();
         if (knowsOthers && !hasDiscoveryTimedOut(view)) {
             return new Action.Wait("found peers.json, checking that there is no leader", false);
         }
         var recovery = new Recovery(view.clusterId(), view.self().raftId(), newClusterId.get());
-        List<Recovery> ancestry =
-                Stream.concat(view.notes().ancestry().stream(), Stream.of(recovery)).toList();
+        List<Recovery> ancestry = Stream.concat(view.notes().ancestry().stream(), Stream.of(recovery))
+                .toList();
         return new Action.Recover(
-                recovery.newClusterId(),
-                new ClusterNotes(0, view.notes().servers(), ancestry, List.of(), List.of()));
+                recovery.newClusterId(), new ClusterNotes(0, view.notes().servers(), ancestry, List.of(), List.of()));
     }
 
     private static Action bootstrap(ClusterView view, Supplier<String> newClusterId) {
         List<Participant> others = participants(view);
         // Of several servers with bootstrap_expect 1, only the one with the lowest ID bootstraps.
-        boolean isFirst =
-                others.stream()
-                        .filter(other -> other.expect() == 1)
-                        .allMatch(other -> view.self().raftId().compareTo(other.raftId()) < 0);
-        boolean mayBootstrapAlone =
-                !view.discovery().hasSeeds() || (isFirst && hasDiscoveryTimedOut(view));
+        boolean isFirst = others.stream()
+                .filter(other -> other.expect() == 1)
+                .allMatch(other -> view.self().raftId().compareTo(other.raftId()) < 0);
+        boolean mayBootstrapAlone = !view.discovery().hasSeeds() || (isFirst && hasDiscoveryTimedOut(view));
         var self = new Participant(view.self().raftId(), "", view.local().expect(), view.vote());
         Action action = Bootstrap.next(self, others, mayBootstrapAlone, newClusterId);
-        if (view.discovery().hasAutoJoin()
-                && !hasDiscoveryTimedOut(view)
-                && assumesNoOtherCluster(view, action)) {
-            return new Action.Wait(
-                    "looking for an existing cluster through cloud auto-join", false);
+        if (view.discovery().hasAutoJoin() && !hasDiscoveryTimedOut(view) && assumesNoOtherCluster(view, action)) {
+            return new Action.Wait("looking for an existing cluster through cloud auto-join", false);
         }
         if (!(action instanceof Action.Join(String clusterId))) {
             return action;
         }
         // A cluster without a leader may be about to disappear, for example while an operator
         // restarts all of its servers with empty data directories.
-        return view.responses().stream()
-                        .anyMatch(other -> other.isMemberOf(clusterId) && other.hasLeader())
+        return view.responses().stream().anyMatch(other -> other.isMemberOf(clusterId) && other.hasLeader())
                 ? ifSupported(view, clusterId, action)
                 : ServerStatus.lostQuorum(view.responses(), view.self())
                         .map(reason -> new Action.Wait(reason, true))
-                        .orElse(
-                                new Action.Wait(
-                                        "waiting for a leader of cluster %s to respond on the RPC port"
-                                                .formatted(clusterId),
-                                        false));
+                        .orElse(new Action.Wait(
+                                "waiting for a leader of cluster %s to respond on the RPC port".formatted(clusterId),
+                                false));
     }
 
     /** Returns whether a cluster at a join address would take precedence over an action. */
@@ -290,10 +275,9 @@ final class ClusterRules {
     }
 
     /**
-     * Returns the servers that take part in the bootstrap: those that are alive in gossip, and
-     * those of this server's former cluster. If they belong to several clusters, the servers that
-     * wait for an operator are left out, and so are the clusters that are not at the join
-     * addresses.
+     * Returns the servers that take part in the bootstrap: those that are alive in gossip, and those of this server's
+     * former cluster. If they belong to several clusters, the servers that wait for an operator are left out, and so
+     * are the clusters that are not at the join addresses.
      */
     private static List<Participant> participants(ClusterView view) {
         boolean anyServes = view.responses().stream().anyMatch(ServerStatus::isServing);
@@ -303,10 +287,9 @@ final class ClusterRules {
             if (member.state() != State.ALIVE || member.id().equals(view.self().nodeId())) {
                 continue;
             }
-            Optional<ServerStatus> response =
-                    view.responses().stream()
-                            .filter(each -> each.server().nodeId().equals(member.id()))
-                            .findFirst();
+            Optional<ServerStatus> response = view.responses().stream()
+                    .filter(each -> each.server().nodeId().equals(member.id()))
+                    .findFirst();
             if (anyServes && response.filter(ServerStatus::needsOperator).isPresent()) {
                 continue;
             }
@@ -328,8 +311,7 @@ final class ClusterRules {
         // A client agent at a join address may still announce a cluster that no longer exists.
         configured.retainAll(others.stream().map(Participant::clusterId).toList());
         if (Set.copyOf(configured).size() == 1 && !view.vote().isCast()) {
-            others.removeIf(other ->
-                    !other.clusterId().isEmpty() && !configured.contains(other.clusterId()));
+            others.removeIf(other -> !other.clusterId().isEmpty() && !configured.contains(other.clusterId()));
         }
         return others;
     }

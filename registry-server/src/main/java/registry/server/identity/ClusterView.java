@@ -77,15 +77,11 @@ record ClusterView(
      * @param hasAutoJoin see {@link MembershipView#hasAutoJoin}
      * @param joinTargets see {@link MembershipView#joinTargets}
      * @param elapsed the time since gossip started and the first cloud auto-join lookups ended
-     * @param isFinished whether the server has heard enough to vote. A server that starts without
-     *     history begins with true, because no recovery can have replaced its data.
+     * @param isFinished whether the server has heard enough to vote. A server that starts without history begins with
+     *     true, because no recovery can have replaced its data.
      */
     record Discovery(
-            boolean hasSeeds,
-            boolean hasAutoJoin,
-            Set<String> joinTargets,
-            Duration elapsed,
-            boolean isFinished) {}
+            boolean hasSeeds, boolean hasAutoJoin, Set<String> joinTargets, Duration elapsed, boolean isFinished) {}
 
     /**
      * The state of the local Raft node.
@@ -93,7 +89,9 @@ record ClusterView(
      * @param leadership null unless this server is a ready leader
      */
     record RaftState(
-            ServerStatus.Raft status, Set<String> learners, @Nullable Leadership leadership) {
+            ServerStatus.Raft status,
+            Set<String> learners,
+            @Nullable Leadership leadership) {
         boolean hasPeer(String raftId) {
             return status.voters().contains(raftId) || learners.contains(raftId);
         }
@@ -200,22 +198,19 @@ record ClusterView(
     /** Returns the gossip record of a server's node, unless that node now has another role. */
     Optional<MembershipView.Peer> member(Server server) {
         return members.stream()
-                .filter(member ->
-                        member.server()
-                                && member.id().equals(server.nodeId())
-                                && member.name().equals(server.name()))
+                .filter(member -> member.server()
+                        && member.id().equals(server.nodeId())
+                        && member.name().equals(server.name()))
                 .findFirst();
     }
 
     /**
-     * Returns the RPC addresses to poll: those of the servers in gossip and of the Raft peers.
-     * Former peers are polled only while there is no leader.
+     * Returns the RPC addresses to poll: those of the servers in gossip and of the Raft peers. Former peers are polled
+     * only while there is no leader.
      */
     Set<String> addressesToPoll() {
-        Set<String> addresses =
-                new TreeSet<>(
-                        ServerStatusPoller.proposedAddresses(members, discovery.joinTargets())
-                                .keySet());
+        Set<String> addresses = new TreeSet<>(ServerStatusPoller.proposedAddresses(members, discovery.joinTargets())
+                .keySet());
         for (Server server : notes.servers()) {
             if (raft == null || !hasLeader() || raft.hasPeer(server.raftId())) {
                 addresses.add(server.address());

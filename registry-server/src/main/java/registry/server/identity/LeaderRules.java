@@ -21,11 +21,11 @@ import registry.server.state.FeatureLevels;
  * The part of {@link ClusterRules} that applies to a leader. The first matching rule applies:
  *
  * <ol>
- *   <li>A leader whose disk is stalled transfers leadership, because the followers can commit only
- *       until its write queue is full. It cannot vote in that state, so the other voters with a
- *       working disk must form a quorum. Otherwise it remains the leader and serves reads.
- *   <li>A leader to which no voter can connect, for example because of a firewall, transfers
- *       leadership to a voter that can reach a quorum without it.
+ *   <li>A leader whose disk is stalled transfers leadership, because the followers can commit only until its write
+ *       queue is full. It cannot vote in that state, so the other voters with a working disk must form a quorum.
+ *       Otherwise it remains the leader and serves reads.
+ *   <li>A leader to which no voter can connect, for example because of a firewall, transfers leadership to a voter that
+ *       can reach a quorum without it.
  *   <li>The leader adds and removes servers as {@link VoterChangePlanner} decides.
  * </ol>
  */
@@ -43,53 +43,50 @@ final class LeaderRules {
             }
         }
         if (leadership.isUnreachable()) {
-            List<String> connected =
-                    targets.stream().filter(other -> reachesQuorum(view, other, voters)).toList();
+            List<String> connected = targets.stream()
+                    .filter(other -> reachesQuorum(view, other, voters))
+                    .toList();
             if (!connected.isEmpty()) {
-                return new Action.Transfer(
-                        connected, "no voter can connect to this server's RPC port");
+                return new Action.Transfer(connected, "no voter can connect to this server's RPC port");
             }
         }
         if (!leadership.canChange()) {
             return Action.NONE;
         }
-        List<MemberChange> changes =
-                new VoterChangePlanner(
-                                view.self().raftId(),
-                                voters,
-                                leadership.aliveVoters(),
-                                leadership.leavers(),
-                                leadership.sinceLastContact(),
-                                new TreeSet<>(raft.learners()),
-                                leadership.ready(),
-                                view.local().autopilot(),
-                                view.local().failureTimeouts())
-                        .next(
-                                candidates(view, raft, leadership),
-                                (raftId, name) ->
-                                        view.notes()
-                                                .server(raftId)
-                                                .filter(known ->
-                                                        known.name().equalsIgnoreCase(name))
-                                                .isPresent());
+        List<MemberChange> changes = new VoterChangePlanner(
+                        view.self().raftId(),
+                        voters,
+                        leadership.aliveVoters(),
+                        leadership.leavers(),
+                        leadership.sinceLastContact(),
+                        new TreeSet<>(raft.learners()),
+                        leadership.ready(),
+                        view.local().autopilot(),
+                        view.local().failureTimeouts())
+                .next(
+                        candidates(view, raft, leadership),
+                        (raftId, name) -> view.notes()
+                                .server(raftId)
+                                .filter(known -> known.name().equalsIgnoreCase(name))
+                                .isPresent());
         return changes.isEmpty() ? Action.NONE : new Action.ChangeMembers(changes);
     }
 
     /**
-     * Returns the responsive voters that can take over, which excludes those that gossip reports as
-     * not alive and those with a stalled disk.
+     * Returns the responsive voters that can take over, which excludes those that gossip reports as not alive and those
+     * with a stalled disk.
      */
     static List<String> transferTargets(ClusterView view, Set<String> aliveVoters) {
         return aliveVoters.stream()
                 .filter(voter -> !voter.equals(view.self().raftId()))
-                .filter(voter ->
-                        view.notes()
-                                .server(voter)
-                                .flatMap(view::member)
-                                .filter(member -> member.state() != State.ALIVE)
-                                .isEmpty())
-                .filter(voter ->
-                        view.peer(voter).filter(peer -> peer.resources().diskStalled()).isEmpty())
+                .filter(voter -> view.notes()
+                        .server(voter)
+                        .flatMap(view::member)
+                        .filter(member -> member.state() != State.ALIVE)
+                        .isEmpty())
+                .filter(voter -> view.peer(voter)
+                        .filter(peer -> peer.resources().diskStalled())
+                        .isEmpty())
                 .sorted()
                 .toList();
     }
@@ -102,8 +99,7 @@ final class LeaderRules {
     }
 
     /** Returns the Raft peers and joining servers whose node gossip lists. */
-    private static List<Candidate> candidates(
-            ClusterView view, RaftState raft, Leadership leadership) {
+    private static List<Candidate> candidates(ClusterView view, RaftState raft, Leadership leadership) {
         Set<String> excluded = new HashSet<>(view.local().removed());
         view.peers().forEach(peer -> excluded.addAll(peer.removed()));
         view.status().otherHistory(view.responses()).forEach(peer -> excluded.add(peer.raftId()));
@@ -119,11 +115,9 @@ final class LeaderRules {
             // While a learner is reconnecting, its feature level is unknown. Assume that the level
             // is sufficient, so that the learner is not removed.
             boolean isLearner = raft.learners().contains(raftId);
-            int level =
-                    leadership
-                            .featureLevels()
-                            .getOrDefault(raftId, isLearner ? required : FeatureLevels.BASE);
-            boolean isAvailable = view.peer(raftId).filter(peer -> !hasOwnLeader(peer)).isPresent();
+            int level = leadership.featureLevels().getOrDefault(raftId, isLearner ? required : FeatureLevels.BASE);
+            boolean isAvailable =
+                    view.peer(raftId).filter(peer -> !hasOwnLeader(peer)).isPresent();
             boolean mayJoin = isLearner || (isAvailable && !excluded.contains(raftId));
             if (raft.status().voters().contains(raftId) || (mayJoin && level >= required)) {
                 candidates.add(new Candidate(raftId, server.name(), member.get().state()));
@@ -133,9 +127,9 @@ final class LeaderRules {
     }
 
     /**
-     * Returns whether a server outside this leader's configuration is or follows a leader. Either
-     * it has another history, or its status is outdated and may lack a removal. A learner's leader
-     * is ignored, because a learner has no election timer and never forgets it.
+     * Returns whether a server outside this leader's configuration is or follows a leader. Either it has another
+     * history, or its status is outdated and may lack a removal. A learner's leader is ignored, because a learner has
+     * no election timer and never forgets it.
      */
     private static boolean hasOwnLeader(ServerStatus peer) {
         return peer.isLeader() || (peer.isVoter() && peer.hasLeader());

@@ -8,8 +8,8 @@ import java.util.Set;
 import registry.common.task.Clock;
 
 /**
- * The measurements of time that a {@link ClusterView} needs on the leader. All timestamps are
- * {@link Clock#nanos} values. This class is thread-safe.
+ * The measurements of time that a {@link ClusterView} needs on the leader. All timestamps are {@link Clock#nanos}
+ * values. This class is thread-safe.
  */
 final class LeaderTimers {
     /** The time without contact after which a learner's stabilization time starts over. */
@@ -45,22 +45,14 @@ final class LeaderTimers {
      * @param ready the learners that are responsive and caught up now
      */
     synchronized Map<String, Duration> measureReadiness(
-            Set<String> learners,
-            Set<String> ready,
-            Map<String, Duration> sinceLastContact,
-            long now) {
+            Set<String> learners, Set<String> ready, Map<String, Duration> sinceLastContact, long now) {
         readySince
                 .keySet()
-                .removeIf(id ->
-                        !learners.contains(id)
-                                || sinceLastContact
-                                                .getOrDefault(id, Duration.ZERO)
-                                                .compareTo(LEARNER_SILENCE_TIMEOUT)
-                                        > 0);
+                .removeIf(id -> !learners.contains(id)
+                        || sinceLastContact.getOrDefault(id, Duration.ZERO).compareTo(LEARNER_SILENCE_TIMEOUT) > 0);
         Map<String, Duration> readyFor = new HashMap<>();
         for (String learner : ready) {
-            readyFor.put(
-                    learner, Duration.ofNanos(now - readySince.computeIfAbsent(learner, _ -> now)));
+            readyFor.put(learner, Duration.ofNanos(now - readySince.computeIfAbsent(learner, _ -> now)));
         }
         return readyFor;
     }

@@ -28,11 +28,7 @@ final class NoteRules {
         List<Server> servers = servers(view, peers);
         if (!view.phase().isMember()) {
             return new ClusterNotes(
-                    notes.createdMillis(),
-                    servers,
-                    notes.ancestry(),
-                    notes.claims(),
-                    notes.dismissed());
+                    notes.createdMillis(), servers, notes.ancestry(), notes.claims(), notes.dismissed());
         }
         long createdMillis = notes.createdMillis();
         List<Recovery> ancestry = notes.ancestry();
@@ -41,8 +37,7 @@ final class NoteRules {
         Set<String> running = new HashSet<>(Set.of(view.self().raftId()));
         for (ServerStatus peer : peers) {
             ClusterNotes theirs = peer.notes();
-            if (createdMillis == 0
-                    || (theirs.createdMillis() != 0 && theirs.createdMillis() < createdMillis)) {
+            if (createdMillis == 0 || (theirs.createdMillis() != 0 && theirs.createdMillis() < createdMillis)) {
                 createdMillis = theirs.createdMillis();
             }
             if (theirs.ancestry().size() > ancestry.size()) {
@@ -60,15 +55,12 @@ final class NoteRules {
         }
         for (Recovery claim : claims) {
             // If the recovered server still runs in this cluster, the recovery used a copy.
-            if (view.hasLeader()
-                    || view.disk().isOverridden()
-                    || running.contains(claim.raftId())) {
+            if (view.hasLeader() || view.disk().isOverridden() || running.contains(claim.raftId())) {
                 dismissed.add(claim);
             }
         }
         claims.removeAll(dismissed);
-        return new ClusterNotes(
-                createdMillis, servers, ancestry, List.copyOf(claims), List.copyOf(dismissed));
+        return new ClusterNotes(createdMillis, servers, ancestry, List.copyOf(claims), List.copyOf(dismissed));
     }
 
     private static List<Server> servers(ClusterView view, List<ServerStatus> peers) {
@@ -78,9 +70,8 @@ final class NoteRules {
         for (ServerStatus response : view.responses()) {
             Server server = response.server();
             Server before = known.get(server.raftId());
-            boolean isInitialVoter =
-                    response.clusterId().isEmpty()
-                            && view.disk().initialVoters().contains(server.raftId());
+            boolean isInitialVoter = response.clusterId().isEmpty()
+                    && view.disk().initialVoters().contains(server.raftId());
             // A copy of a server reports the same Raft ID. The known address wins while it
             // responds.
             if ((response.isMemberOf(view.clusterId()) || isInitialVoter)

@@ -14,9 +14,8 @@ import registry.common.task.Clock;
 import registry.server.raft.RaftStorage;
 
 /**
- * The holder of a server's {@link ClusterNotes} and of the file that marks a suspension. The notes
- * are written in the background, so that a leader with a stalled disk can still transfer
- * leadership.
+ * The holder of a server's {@link ClusterNotes} and of the file that marks a suspension. The notes are written in the
+ * background, so that a leader with a stalled disk can still transfer leadership.
  */
 final class NoteStore implements AutoCloseable {
     private record Saved(ClusterNotes notes, boolean hasPeers) {}
@@ -28,8 +27,7 @@ final class NoteStore implements AutoCloseable {
 
     private final RaftStorage storage;
     private final Path suspensionFile;
-    private final BackgroundWriter writer =
-            new BackgroundWriter("cluster-notes", Clock.SYSTEM, this::write);
+    private final BackgroundWriter writer = new BackgroundWriter("cluster-notes", Clock.SYSTEM, this::write);
     private volatile Saved current;
 
     /** Whether a write was requested. The first one refreshes the backup for a damaged database. */

@@ -14,12 +14,11 @@ import registry.common.os.DurableFiles;
 import registry.server.config.ServerConfig;
 
 /**
- * Outage recovery for a cluster that has permanently lost its quorum. As in Consul, an operator
- * creates {@code raft/peers.json} in the data directory of a surviving server and starts that
- * server.
+ * Outage recovery for a cluster that has permanently lost its quorum. As in Consul, an operator creates
+ * {@code raft/peers.json} in the data directory of a surviving server and starts that server.
  *
- * <p>Unlike in Consul, the file must list only this server. The other servers rejoin without their
- * data, which ensures that all servers start from the same state.
+ * <p>Unlike in Consul, the file must list only this server. The other servers rejoin without their data, which ensures
+ * that all servers start from the same state.
  */
 final class PeersFile {
     private static final Logger log = LoggerFactory.getLogger(PeersFile.class);
@@ -40,12 +39,11 @@ final class PeersFile {
         }
         String address = IpAddresses.withPort(config.address(), config.rpcPort());
         if (!listsOnly(address, config.nodeId(), Json.mapper().readTree(file.toFile()))) {
-            throw new IOException(
-                    ("%s must list only this server, as [{\"id\": \"%s\", \"address\": "
-                                    + "\"%s\"}]. Keep the other servers stopped until this one has "
-                                    + "recovered. Then move db, rows, snapshots and raft/peers.json "
-                                    + "out of their data directories, and start them")
-                            .formatted(file, config.nodeId(), address));
+            throw new IOException(("%s must list only this server, as [{\"id\": \"%s\", \"address\": "
+                            + "\"%s\"}]. Keep the other servers stopped until this one has "
+                            + "recovered. Then move db, rows, snapshots and raft/peers.json "
+                            + "out of their data directories, and start them")
+                    .formatted(file, config.nodeId(), address));
         }
         if (!hasHistory) {
             throw new IOException(
@@ -81,8 +79,8 @@ final class PeersFile {
     }
 
     /**
-     * Returns whether the file lists only this server. Accepts both Consul formats: address strings
-     * (Raft protocol 2 and earlier) and objects (Raft protocol 3).
+     * Returns whether the file lists only this server. Accepts both Consul formats: address strings (Raft protocol 2
+     * and earlier) and objects (Raft protocol 3).
      */
     private static boolean listsOnly(String address, String nodeId, JsonNode peers) {
         if (!peers.isArray() || peers.size() != 1) {

@@ -24,8 +24,8 @@ import registry.server.raft.MemberChange;
 import registry.server.raft.RaftMembers;
 
 /**
- * The component that changes the Raft configuration and transfers leadership, for {@link
- * LeaderRules} and for operators.
+ * The component that changes the Raft configuration and transfers leadership, for {@link LeaderRules} and for
+ * operators.
  */
 final class VoterManager {
     private static final Duration WAIT_TIMEOUT = Duration.ofSeconds(5);
@@ -38,10 +38,9 @@ final class VoterManager {
     private final LeaderTimers timers;
 
     /**
-     * The permit to change the membership, to transfer leadership on request, or to raise the
-     * cluster's feature level. Without it, a server with an older version could become a voter
-     * after the leader has checked the servers' levels but before it has raised the cluster's
-     * level.
+     * The permit to change the membership, to transfer leadership on request, or to raise the cluster's feature level.
+     * Without it, a server with an older version could become a voter after the leader has checked the servers' levels
+     * but before it has raised the cluster's level.
      */
     private final Semaphore permit = new Semaphore(1, true);
 
@@ -94,13 +93,11 @@ final class VoterManager {
      *
      * @param others the servers whose feature levels are needed
      */
-    ClusterView.Leadership observe(
-            JraftNode node, List<Server> others, boolean canChange, long now) {
+    ClusterView.Leadership observe(JraftNode node, List<Server> others, boolean canChange, long now) {
         RaftMembers members = node.members();
         Map<String, Integer> levels = new HashMap<>();
         for (Server other : others) {
-            members.featureLevel(other.raftId())
-                    .ifPresent(level -> levels.put(other.raftId(), level));
+            members.featureLevel(other.raftId()).ifPresent(level -> levels.put(other.raftId(), level));
         }
         long index = previousLastIndex;
         previousLastIndex = members.lastAppendedIndex();
@@ -111,13 +108,13 @@ final class VoterManager {
                 alive,
                 members.leaving(),
                 sinceLastContact,
-                timers.measureReadiness(
-                        ids(node, false), members.readyLearners(), sinceLastContact, now),
+                timers.measureReadiness(ids(node, false), members.readyLearners(), sinceLastContact, now),
                 levels,
                 alive.stream()
                         .filter(voter -> members.hasAcknowledged(voter, index))
                         .collect(Collectors.toSet()),
-                timers.measureUnreachable(!members.votersWithIncomingConnection().isEmpty(), now));
+                timers.measureUnreachable(
+                        !members.votersWithIncomingConnection().isEmpty(), now));
     }
 
     /** Applies changes in the background. Takes over the caller's permit. */
@@ -137,8 +134,7 @@ final class VoterManager {
 
     private void apply(JraftNode node, MemberChange change) {
         log.debug("changing Raft configuration: change={}", change);
-        Duration lastContact =
-                node.members().timeSinceLastContact().getOrDefault(change.raftId(), Duration.ZERO);
+        Duration lastContact = node.members().timeSinceLastContact().getOrDefault(change.raftId(), Duration.ZERO);
         if (change instanceof MemberChange.AddVoter promoted) {
             node.members().change(new MemberChange.RemoveLearner(promoted.raftId()));
         }
@@ -165,11 +161,7 @@ final class VoterManager {
                 timers.onRemoved(raftId, clock.nanos());
                 onChanged.run();
             }
-            apply(
-                    node,
-                    isVoter
-                            ? new MemberChange.RemoveVoter(raftId)
-                            : new MemberChange.RemoveLearner(raftId));
+            apply(node, isVoter ? new MemberChange.RemoveVoter(raftId) : new MemberChange.RemoveLearner(raftId));
         });
     }
 
@@ -189,13 +181,10 @@ final class VoterManager {
         withoutNewMembers(() -> {
             String target = id.isEmpty() ? "" : findVoter(node, id);
             if (node.members().aliveVoters().size() < 2) {
-                throw ApiException.rejected(
-                        "cannot transfer leadership: no other voter is responding");
+                throw ApiException.rejected("cannot transfer leadership: no other voter is responding");
             }
-            if (!await(() -> node.transferLeadership(target))
-                    || !await(() -> isOtherServerLeader(node))) {
-                throw ApiException.rejected(
-                        "timed out waiting for the leadership transfer to complete");
+            if (!await(() -> node.transferLeadership(target)) || !await(() -> isOtherServerLeader(node))) {
+                throw ApiException.rejected("timed out waiting for the leadership transfer to complete");
             }
         });
     }
@@ -205,8 +194,7 @@ final class VoterManager {
         return voters.contains(id)
                 ? id
                 : latest.get().notes().servers().reversed().stream()
-                        .filter(server ->
-                                server.nodeId().equals(id) && voters.contains(server.raftId()))
+                        .filter(server -> server.nodeId().equals(id) && voters.contains(server.raftId()))
                         .map(Server::raftId)
                         .findFirst()
                         .orElseThrow(() -> ApiException.rejected("no voter has the ID \"%s\"", id));
@@ -234,9 +222,8 @@ final class VoterManager {
     }
 
     /**
-     * Returns whether another server has become the leader. Checking {@code isLeader} is not
-     * enough: during a transfer it already returns false, although {@code leaderId} still returns
-     * this server's ID.
+     * Returns whether another server has become the leader. Checking {@code isLeader} is not enough: during a transfer
+     * it already returns false, although {@code leaderId} still returns this server's ID.
      */
     private boolean isOtherServerLeader(JraftNode node) {
         Optional<String> leader = node.members().leaderId();

@@ -36,29 +36,28 @@ import registry.server.state.State;
 public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
     private static final String PATH = "/v1/kv/";
 
-    public static final ServerRoute<KvEndpoint> GET =
-            ServerRoute.query(
-                            PATH,
-                            KvEndpoint::check,
-                            KvEndpoint::get,
-                            "keys",
-                            "separator",
-                            "seperator",
-                            "recurse",
-                            "locked",
-                            "raw")
-                    .with(RouteFlag.NAMESPACED)
-                    .with(new GetOptions());
+    public static final ServerRoute<KvEndpoint> GET = ServerRoute.query(
+                    PATH,
+                    KvEndpoint::check,
+                    KvEndpoint::get,
+                    "keys",
+                    "separator",
+                    "seperator",
+                    "recurse",
+                    "locked",
+                    "raw")
+            .with(RouteFlag.NAMESPACED)
+            .with(new GetOptions());
 
-    public static final ServerRoute<KvEndpoint> PUT =
-            ServerRoute.write("PUT", PATH, KvEndpoint::put, "flags", "cas", "acquire", "release")
-                    .with(RouteFlag.NAMESPACED, RouteFlag.VALUE_BODY, RouteFlag.FREQUENT)
-                    .timedAs("kvs.apply");
+    public static final ServerRoute<KvEndpoint> PUT = ServerRoute.write(
+                    "PUT", PATH, KvEndpoint::put, "flags", "cas", "acquire", "release")
+            .with(RouteFlag.NAMESPACED, RouteFlag.VALUE_BODY, RouteFlag.FREQUENT)
+            .timedAs("kvs.apply");
 
-    public static final ServerRoute<KvEndpoint> DELETE =
-            ServerRoute.write("DELETE", PATH, KvEndpoint::delete, "recurse", "cas")
-                    .with(RouteFlag.NAMESPACED, RouteFlag.FREQUENT)
-                    .timedAs("kvs.apply");
+    public static final ServerRoute<KvEndpoint> DELETE = ServerRoute.write(
+                    "DELETE", PATH, KvEndpoint::delete, "recurse", "cas")
+            .with(RouteFlag.NAMESPACED, RouteFlag.FREQUENT)
+            .timedAs("kvs.apply");
 
     public static final List<ServerRoute<KvEndpoint>> ROUTES = List.of(GET, PUT, DELETE);
 
@@ -69,17 +68,14 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
         }
 
         /**
-         * Returns whether the response should carry the header that marks results as filtered by
-         * ACLs. The decision depends on the request and the caller's rules but not on the stored
-         * keys, so the header does not reveal whether a hidden key exists.
+         * Returns whether the response should carry the header that marks results as filtered by ACLs. The decision
+         * depends on the request and the caller's rules but not on the stored keys, so the header does not reveal
+         * whether a hidden key exists.
          */
         @Override
-        public boolean reportsFiltered(
-                CompiledPolicy rules, ServerRequest request, boolean rowsHidden) {
+        public boolean reportsFiltered(CompiledPolicy rules, ServerRequest request, boolean rowsHidden) {
             Permission keys = Permission.read(Resource.KEY, request.name());
-            return isPrefixQuery(request)
-                    && rules.grantsAnyWithPrefix(keys)
-                    && !rules.allowsPrefix(keys);
+            return isPrefixQuery(request) && rules.grantsAnyWithPrefix(keys) && !rules.allowsPrefix(keys);
         }
     }
 
@@ -105,8 +101,7 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
         caller.require(Permission.write(Resource.KEY, key));
         byte[] value = request.body().length == 0 ? null : request.body();
         long flags = unsigned(request, "flags");
-        return apply(
-                request, new KvWrite(verb, key, value, flags, unsigned(request, "cas"), session));
+        return apply(request, new KvWrite(verb, key, value, flags, unsigned(request, "cas"), session));
     }
 
     ApiResponse delete(State state, Authorizer caller, ServerRequest request) {
@@ -127,7 +122,8 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
     }
 
     private static void rejectConflictingFlags(ServerRequest request, String... exclusive) {
-        if (request.params().size() > 1 && Stream.of(exclusive).filter(request::has).count() > 1) {
+        if (request.params().size() > 1
+                && Stream.of(exclusive).filter(request::has).count() > 1) {
             var query = new UrlQuery();
             var params = new TreeMap<>(request.params());
             params.remove(IgnoredParams.PARAM);
@@ -149,15 +145,14 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
         try {
             return request.has(param) ? Long.parseUnsignedLong(request.first(param)) : 0;
         } catch (NumberFormatException e) {
-            throw ApiException.rejected(
-                    "Invalid %s: \"%s\", expected a number", param, request.first(param));
+            throw ApiException.rejected("Invalid %s: \"%s\", expected a number", param, request.first(param));
         }
     }
 
     /**
-     * Authorizes a read. A single key requires {@code key:read} whether or not it exists. A prefix
-     * query instead omits the keys that the caller may not read. If {@code keyListPolicy} is set, a
-     * prefix query also requires {@code key:list} on the prefix.
+     * Authorizes a read. A single key requires {@code key:read} whether or not it exists. A prefix query instead omits
+     * the keys that the caller may not read. If {@code keyListPolicy} is set, a prefix query also requires
+     * {@code key:list} on the prefix.
      */
     void check(State state, Authorizer caller, ServerRequest request) {
         if (!isPrefixQuery(request)) {
@@ -168,8 +163,7 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
     }
 
     /**
-     * Plans a read. {@code keys} takes precedence over {@code recurse}, and {@code raw} applies
-     * only to a single key.
+     * Plans a read. {@code keys} takes precedence over {@code recurse}, and {@code raw} applies only to a single key.
      */
     public ReadPlan get(ServerRequest request) {
         String name = request.name();
@@ -204,28 +198,17 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
     }
 
     private static ReadPlan tree(
-            ServerRequest request,
-            boolean mayBeEmpty,
-            Function<Collection<KvPair>, Iterable<?>> toResponse) {
+            ServerRequest request, boolean mayBeEmpty, Function<Collection<KvPair>, Iterable<?>> toResponse) {
         String prefix = request.name();
         return ReadPlan.of(
-                List.of(KvTable.watchTree(prefix)),
-                state -> KvTable.treeIndex(state, prefix),
-                (state, _) -> {
+                List.of(KvTable.watchTree(prefix)), state -> KvTable.treeIndex(state, prefix), (state, _) -> {
                     Collection<KvPair> pairs =
-                            request.has("locked")
-                                    ? KvTable.locked(state, prefix)
-                                    : KvTable.list(state, prefix);
-                    return pairs.isEmpty() && !mayBeEmpty
-                            ? ApiResponse.empty(404)
-                            : toResponse.apply(pairs);
+                            request.has("locked") ? KvTable.locked(state, prefix) : KvTable.list(state, prefix);
+                    return pairs.isEmpty() && !mayBeEmpty ? ApiResponse.empty(404) : toResponse.apply(pairs);
                 });
     }
 
-    /**
-     * Returns the distinct key names, each truncated after the first separator that follows the
-     * prefix.
-     */
+    /** Returns the distinct key names, each truncated after the first separator that follows the prefix. */
     private static Iterable<String> names(ServerRequest request, Collection<KvPair> pairs) {
         // Early Consul clients misspelled this parameter.
         String separator = request.first(request.has("separator") ? "separator" : "seperator");

@@ -30,10 +30,7 @@ public final class KvFeature implements Feature {
                         KvTable.PAIRS,
                         (caller, pair) -> canRead(caller, pair.key()),
                         MemoryAccounting.applicationData(KvFeature::estimateBytes)),
-                TableSpec.filtered(
-                        KvTable.TOMBSTONES,
-                        KvFeature::mayCoverReadableKey,
-                        MemoryAccounting.exempt()),
+                TableSpec.filtered(KvTable.TOMBSTONES, KvFeature::mayCoverReadableKey, MemoryAccounting.exempt()),
                 TableSpec.hidden(KvTable.DELAYS, MemoryAccounting.exempt()));
     }
 
@@ -48,13 +45,10 @@ public final class KvFeature implements Feature {
 
     @Override
     public List<EndpointSpec<?>> endpoints() {
-        return List.of(
-                new EndpointSpec<>(
-                        KvEndpoint.ROUTES,
-                        server ->
-                                new KvEndpoint(
-                                        server.requestProposer(),
-                                        server.config().acl().keyListPolicy())));
+        return List.of(new EndpointSpec<>(
+                KvEndpoint.ROUTES,
+                server -> new KvEndpoint(
+                        server.requestProposer(), server.config().acl().keyListPolicy())));
     }
 
     @Override
@@ -75,15 +69,10 @@ public final class KvFeature implements Feature {
 
     private static long estimateBytes(KvPair pair) {
         byte[] value = pair.value();
-        return (long) MemoryAccounting.ROW_OVERHEAD_BYTES
-                + pair.key().length()
-                + (value == null ? 0 : value.length);
+        return (long) MemoryAccounting.ROW_OVERHEAD_BYTES + pair.key().length() + (value == null ? 0 : value.length);
     }
 
-    /**
-     * Removes all expired tombstones and lock-delays with one command, and returns the delay until
-     * the next run.
-     */
+    /** Removes all expired tombstones and lock-delays with one command, and returns the delay until the next run. */
     private static Duration reapTombstones(ServerContext server) {
         long now = server.clusterTime().getAsLong();
         if (KvTable.hasExpired(server.store().current(), now, TOMBSTONE_TTL.toMillis())) {

@@ -7,8 +7,7 @@ import registry.server.state.Tx;
 
 public sealed interface KvOp<R> extends Op<R> {
     /**
-     * A command that performs one write and returns whether it succeeded. An unconditional delete
-     * always returns true.
+     * A command that performs one write and returns whether it succeeded. An unconditional delete always returns true.
      */
     record Write(KvWrite write) implements KvOp<Boolean> {
         @Override
@@ -18,12 +17,11 @@ public sealed interface KvOp<R> extends Op<R> {
     }
 
     /**
-     * A command that starts the pending {@linkplain LockDelay lock-delays} of all locks released at
-     * or before {@code index}. It returns the number of delays started.
+     * A command that starts the pending {@linkplain LockDelay lock-delays} of all locks released at or before
+     * {@code index}. It returns the number of delays started.
      *
      * @param index an index that the leader has applied
-     * @param time when the leader applied that index, in cluster time ({@link
-     *     registry.server.state.State#time})
+     * @param time when the leader applied that index, in cluster time ({@link registry.server.state.State#time})
      */
     record StartLockDelays(long index, long time) implements KvOp<Integer> {
         @Override
@@ -32,9 +30,7 @@ public sealed interface KvOp<R> extends Op<R> {
         }
     }
 
-    /**
-     * A command that ends all lock-delays when a test cluster is reset. It returns their number.
-     */
+    /** A command that ends all lock-delays when a test cluster is reset. It returns their number. */
     record ClearLockDelays() implements KvOp<Integer> {
         @Override
         public Integer apply(Tx tx) {
@@ -45,8 +41,8 @@ public sealed interface KvOp<R> extends Op<R> {
     }
 
     /**
-     * A command that removes expired lock-delays and the tombstones older than {@code ttlMillis},
-     * and returns the number of removed tombstones.
+     * A command that removes expired lock-delays and the tombstones older than {@code ttlMillis}, and returns the
+     * number of removed tombstones.
      */
     record Reap(long ttlMillis) implements KvOp<Integer> {
         @Override

@@ -14,39 +14,36 @@ import registry.server.state.TableDef;
 /** The tables of KV pairs, tombstones and lock-delays, and their lookups. */
 @Deterministic
 public final class KvTable {
-    static final TableDef.SecondaryIndex<KvPair> BY_SESSION =
-            new TableDef.SecondaryIndex<>(KvPair::session);
+    static final TableDef.SecondaryIndex<KvPair> BY_SESSION = new TableDef.SecondaryIndex<>(KvPair::session);
 
-    public static final TableDef<KvPair> PAIRS =
-            TableDef.of("kvs", KvPair.class, KvPair::key, List.of(BY_SESSION))
-                    .orderedBy(Keys.BYTES)
-                    .restoredBy(KvTable::restorePair, "kvs");
+    public static final TableDef<KvPair> PAIRS = TableDef.of("kvs", KvPair.class, KvPair::key, List.of(BY_SESSION))
+            .orderedBy(Keys.BYTES)
+            .restoredBy(KvTable::restorePair, "kvs");
 
-    public static final TableDef<Tombstone> TOMBSTONES =
-            TableDef.of("tombstones", Tombstone.class, Tombstone::key, List.of())
-                    .restoredBy(
-                            (tombstone, current, offset) ->
-                                    new Tombstone(
-                                            tombstone.key(),
-                                            offset.renumber().applyAsLong(tombstone.index()),
-                                            tombstone.time() + offset.timeShift()),
-                            "tombstones",
-                            ResponseCache.FORGOTTEN);
+    public static final TableDef<Tombstone> TOMBSTONES = TableDef.of(
+                    "tombstones", Tombstone.class, Tombstone::key, List.of())
+            .restoredBy(
+                    (tombstone, current, offset) -> new Tombstone(
+                            tombstone.key(),
+                            offset.renumber().applyAsLong(tombstone.index()),
+                            tombstone.time() + offset.timeShift()),
+                    "tombstones",
+                    ResponseCache.FORGOTTEN);
 
     private static final String PENDING = "pending";
 
     private static final TableDef.SecondaryIndex<LockDelay> BY_PHASE =
             new TableDef.SecondaryIndex<>(delay -> delay.isPending() ? PENDING : null);
 
-    public static final TableDef<LockDelay> DELAYS =
-            TableDef.of("lock-delays", LockDelay.class, LockDelay::key, List.of(BY_PHASE))
-                    .restoredBy(KvTable::restoreDelay);
+    public static final TableDef<LockDelay> DELAYS = TableDef.of(
+                    "lock-delays", LockDelay.class, LockDelay::key, List.of(BY_PHASE))
+            .restoredBy(KvTable::restoreDelay);
 
     private KvTable() {}
 
     /**
-     * Returns the indexes of all keys and tombstones. A restore keeps their order, because clients
-     * compare them to find the key or prefix that changed last.
+     * Returns the indexes of all keys and tombstones. A restore keeps their order, because clients compare them to find
+     * the key or prefix that changed last.
      */
     public static LongStream modifyIndexes(StateView state) {
         return LongStream.concat(
@@ -60,26 +57,21 @@ public final class KvTable {
         LockDelay other = existing == null ? restored : existing;
         return new LockDelay(
                 restored.key(),
-                Math.max(
-                        restored.until() + offset.timeShift(),
-                        existing == null ? 0 : existing.until()),
+                Math.max(restored.until() + offset.timeShift(), existing == null ? 0 : existing.until()),
                 Math.max(restored.durationMillis(), other.durationMillis()),
                 restored.isPending() || other.isPending() ? offset.index() : 0);
     }
 
     /**
-     * Adjusts a restored pair so that its lock index never decreases. If the restored pair is
-     * locked, the restore counts as a new acquisition, so the lock index must increase. No increase
-     * is needed if the current pair already has the same session and lock index.
+     * Adjusts a restored pair so that its lock index never decreases. If the restored pair is locked, the restore
+     * counts as a new acquisition, so the lock index must increase. No increase is needed if the current pair already
+     * has the same session and lock index.
      */
-    private static KvPair restorePair(
-            KvPair pair, @Nullable KvPair current, TableDef.RestoreOffset offset) {
+    private static KvPair restorePair(KvPair pair, @Nullable KvPair current, TableDef.RestoreOffset offset) {
         long lockIndex = pair.lockIndex();
         if (current != null && current.lockIndex() >= lockIndex) {
-            boolean reacquired =
-                    pair.session() != null
-                            && !(pair.session().equals(current.session())
-                                    && current.lockIndex() == lockIndex);
+            boolean reacquired = pair.session() != null
+                    && !(pair.session().equals(current.session()) && current.lockIndex() == lockIndex);
             lockIndex = current.lockIndex() + (reacquired ? 1 : 0);
         }
         return new KvPair(
@@ -123,10 +115,10 @@ public final class KvTable {
     }
 
     /**
-     * Returns the index that a query for the prefix reports. This is the index of the last write or
-     * deletion under the prefix, so it can decrease when a tombstone expires. If the prefix matches
-     * no key, the tombstones above it count too, because a deleted tree leaves only one. If the
-     * prefix is empty or has neither keys nor tombstones, returns the index of the whole store.
+     * Returns the index that a query for the prefix reports. This is the index of the last write or deletion under the
+     * prefix, so it can decrease when a tombstone expires. If the prefix matches no key, the tombstones above it count
+     * too, because a deleted tree leaves only one. If the prefix is empty or has neither keys nor tombstones, returns
+     * the index of the whole store.
      */
     static long treeIndex(StateView state, String prefix) {
         if (prefix.isEmpty()) {
@@ -150,15 +142,14 @@ public final class KvTable {
     }
 
     /**
-     * Returns whether any tombstone or lock-delay has expired by {@code time}. A tombstone expires
-     * when it is {@code ttlMillis} old. A lock-delay counts as expired once its {@link
-     * LockDelay#until} time is reached, even if the delay has not been started yet.
+     * Returns whether any tombstone or lock-delay has expired by {@code time}. A tombstone expires when it is
+     * {@code ttlMillis} old. A lock-delay counts as expired once its {@link LockDelay#until} time is reached, even if
+     * the delay has not been started yet.
      */
     public static boolean hasExpired(StateView state, long time, long ttlMillis) {
         return state.table(TOMBSTONES).rows().values().stream()
                         .anyMatch(tombstone -> tombstone.time() + ttlMillis <= time)
-                || state.table(DELAYS).rows().values().stream()
-                        .anyMatch(delay -> delay.until() <= time);
+                || state.table(DELAYS).rows().values().stream().anyMatch(delay -> delay.until() <= time);
     }
 
     /** Returns whether any lock-delay has yet to be started by {@link KvOp.StartLockDelays}. */
@@ -173,8 +164,6 @@ public final class KvTable {
     public static boolean isDelayed(StateView state, String key) {
         LockDelay delay = state.get(DELAYS, key);
         KvPair pair = get(state, key);
-        return delay != null
-                && !delay.isOver(state.time())
-                && (pair == null || pair.session() == null);
+        return delay != null && !delay.isOver(state.time()) && (pair == null || pair.session() == null);
     }
 }

@@ -12,9 +12,8 @@ import registry.common.task.Loop;
 import registry.server.feature.LeaderTask;
 
 /**
- * Runs the leader tasks, one at a time, while this server is the leader. All tasks run at the start
- * of a term and after {@link #wake}. Each task also runs when the delay that it returned has
- * elapsed, or one second after it failed.
+ * Runs the leader tasks, one at a time, while this server is the leader. All tasks run at the start of a term and after
+ * {@link #wake}. Each task also runs when the delay that it returned has elapsed, or one second after it failed.
  */
 public final class LeaderLoop implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(LeaderLoop.class);
@@ -78,9 +77,7 @@ public final class LeaderLoop implements AutoCloseable {
             if (term != 0 && !closed && (changed || isNewTerm || each.isDue)) {
                 each.isDue = false;
                 each.timer.cancel();
-                each.timer =
-                        clock.after(
-                                run(each.task, term), () -> loop.execute(() -> each.isDue = true));
+                each.timer = clock.after(run(each.task, term), () -> loop.execute(() -> each.isDue = true));
             }
         }
         return Loop.UNTIL_WOKEN;
@@ -94,10 +91,7 @@ public final class LeaderLoop implements AutoCloseable {
             if (closed) {
                 throw e;
             } else if (e instanceof ApiException error) {
-                log.warn(
-                        "leader task failed, will retry: task={} error=\"{}\"",
-                        task.name(),
-                        error.text());
+                log.warn("leader task failed, will retry: task={} error=\"{}\"", task.name(), error.text());
             } else {
                 log.error("leader task failed unexpectedly: task={}", task.name(), e);
             }

@@ -28,32 +28,29 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * A proposer that rejects commands that would exhaust the heap of a server. It runs on the leader.
- * Each table declares its policy as a {@link MemoryAccounting}. There are two thresholds, and each
- * has an allowance, which is a budget in bytes for further growth:
+ * A proposer that rejects commands that would exhaust the heap of a server. It runs on the leader. Each table declares
+ * its policy as a {@link MemoryAccounting}. There are two thresholds, and each has an allowance, which is a budget in
+ * bytes for further growth:
  *
  * <ol>
- *   <li>Once any heap in the cluster is five eighths full, application data (keys, sessions and
- *       prepared queries) may grow only by the first allowance. This reserves the next eighth of
- *       the heap for the catalog.
- *   <li>Once any heap is three quarters full, new rows are rejected in the tables whose policy
- *       requires it. Updates to rows that are not application data may add only as many bytes as
- *       the second allowance permits.
+ *   <li>Once any heap in the cluster is five eighths full, application data (keys, sessions and prepared queries) may
+ *       grow only by the first allowance. This reserves the next eighth of the heap for the catalog.
+ *   <li>Once any heap is three quarters full, new rows are rejected in the tables whose policy requires it. Updates to
+ *       rows that are not application data may add only as many bytes as the second allowance permits.
  * </ol>
  *
- * <p>Check results, session renewals, deregistrations and deletes therefore keep working when the
- * heap is full. Above the first threshold, the leader does a dry run of each command to measure how
- * much the command would add.
+ * <p>Check results, session renewals, deregistrations and deletes therefore keep working when the heap is full. Above
+ * the first threshold, the leader does a dry run of each command to measure how much the command would add.
  *
- * <p>The usage of another server comes from that server's {@linkplain ServerStatus.Heap report},
- * because the leader's own heap may be much larger and hold any amount of garbage.
+ * <p>The usage of another server comes from that server's {@linkplain ServerStatus.Heap report}, because the leader's
+ * own heap may be much larger and hold any amount of garbage.
  */
 public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
 
     /**
-     * The maximum number of bytes that a command may add and still count as small. When memory is
-     * low, small commands such as lock acquisitions may use the whole growth allowance (see the
-     * class comment). Larger commands may use only half of the allowance.
+     * The maximum number of bytes that a command may add and still count as small. When memory is low, small commands
+     * such as lock acquisitions may use the whole growth allowance (see the class comment). Larger commands may use
+     * only half of the allowance.
      */
     private static final int SMALL_BYTES = 2 * MemoryAccounting.ROW_OVERHEAD_BYTES;
 
@@ -97,9 +94,9 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
     private long applicationGrowthBytes;
 
     /**
-     * The number of bytes that updates have added to existing rows while the heap was at least
-     * three quarters full. Only tables with the {@link MemoryAccounting#untilFull} policy are
-     * counted. The count is reset when the heap is no longer more than five eighths full.
+     * The number of bytes that updates have added to existing rows while the heap was at least three quarters full.
+     * Only tables with the {@link MemoryAccounting#untilFull} policy are counted. The count is reset when the heap is
+     * no longer more than five eighths full.
      */
     @GuardedBy("this")
     private long updatedBytes;
@@ -160,12 +157,12 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
         long smallest = servers.stream().mapToLong(Usage::maxBytes).min().orElse(localHeap.max());
         // A server whose heap is less than half full reports only an estimate. Running out of
         // memory would cost the quorum, so the leader's live data counts as a lower bound.
-        long measured =
-                fitsRestore(localHeap.used() + extraBytes, smallest)
-                        ? 0
-                        : localHeap.collect().live();
-        for (Usage heap :
-                servers.stream().sorted(Comparator.comparingLong(Usage::maxBytes)).toList()) {
+        long measured = fitsRestore(localHeap.used() + extraBytes, smallest)
+                ? 0
+                : localHeap.collect().live();
+        for (Usage heap : servers.stream()
+                .sorted(Comparator.comparingLong(Usage::maxBytes))
+                .toList()) {
             long neededBytes = Math.max(heap.usedBytes(), measured) + extraBytes;
             if (!fitsRestore(neededBytes, heap.maxBytes())) {
                 throw ApiException.rejected(
@@ -183,11 +180,10 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
 
     @Override
     public synchronized Pressure pressure() {
-        List<Usage> servers =
-                usages(0).stream()
-                        .filter(heap -> heap.usedBytes() > heap.maxBytes() / 2)
-                        .sorted(MOST_RESTRICTIVE)
-                        .toList();
+        List<Usage> servers = usages(0).stream()
+                .filter(heap -> heap.usedBytes() > heap.maxBytes() / 2)
+                .sorted(MOST_RESTRICTIVE)
+                .toList();
         if (servers.isEmpty()) {
             return new Pressure(servers, false);
         }
@@ -197,10 +193,7 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
                 switch (Level.of(heap)) {
                     case NORMAL -> false;
                     case LOW ->
-                            exceedsAllowance(
-                                    applicationGrowthBytes,
-                                    Math.max(rejectedGrowthBytes, SMALL_BYTES + 1),
-                                    heap);
+                        exceedsAllowance(applicationGrowthBytes, Math.max(rejectedGrowthBytes, SMALL_BYTES + 1), heap);
                     case FULL -> true;
                 });
     }
@@ -209,8 +202,7 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
         Usage heap = usages(localBytes).stream().min(MOST_RESTRICTIVE).orElse(null);
         if (heap != null && exceedsLimit(op, heap)) {
             throw ApiException.rejected(
-                    "not enough heap memory on server \"%s\": delete data, %s",
-                    heap.node(), HeapMonitor.ADVICE);
+                    "not enough heap memory on server \"%s\": delete data, %s", heap.node(), HeapMonitor.ADVICE);
         }
     }
 
@@ -231,9 +223,10 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
             return false;
         }
         State after = tx.after();
-        long growth =
-                tx.placed().stream().mapToLong(change -> applicationGrowth(before, change)).sum()
-                        - tx.deletions().stream().mapToLong(this::applicationBytes).sum();
+        long growth = tx.placed().stream()
+                        .mapToLong(change -> applicationGrowth(before, change))
+                        .sum()
+                - tx.deletions().stream().mapToLong(this::applicationBytes).sum();
         if (exceedsAllowance(applicationGrowthBytes, growth, heap)) {
             rejectedGrowthBytes = growth;
             return true;
@@ -252,23 +245,17 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
 
     /** An allowance is a sixteenth of the heap, of which large commands may use only half. */
     private static boolean exceedsAllowance(long spentBytes, long growthBytes, Usage heap) {
-        return growthBytes > 0
-                && spentBytes + growthBytes
-                        > heap.maxBytes() / (growthBytes > SMALL_BYTES ? 32 : 16);
+        return growthBytes > 0 && spentBytes + growthBytes > heap.maxBytes() / (growthBytes > SMALL_BYTES ? 32 : 16);
     }
 
     /**
-     * Returns the number of bytes that a command adds to the tables whose policy is {@link
-     * MemoryAccounting#untilFull}.
+     * Returns the number of bytes that a command adds to the tables whose policy is {@link MemoryAccounting#untilFull}.
      */
     private long growthOfOtherRows(State before, Tx tx) {
         return tx.placed().stream()
-                .filter(change ->
-                        accountingOf(change.table()).rejectsNewRowsWhenFull()
-                                && accountingOf(change.table()).rowBytes() == null)
-                .mapToLong(change ->
-                        Json.write(change.row()).length
-                                - Json.write(replaced(before, change)).length)
+                .filter(change -> accountingOf(change.table()).rejectsNewRowsWhenFull()
+                        && accountingOf(change.table()).rowBytes() == null)
+                .mapToLong(change -> Json.write(change.row()).length - Json.write(replaced(before, change)).length)
                 .sum();
     }
 
@@ -283,26 +270,20 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
     private boolean addsLimitedRows(State before, State after) {
         return accounting.keySet().stream()
                 .anyMatch(table ->
-                        accountingOf(table).rejectsNewRowsWhenFull()
-                                && size(after, table) > size(before, table));
+                        accountingOf(table).rejectsNewRowsWhenFull() && size(after, table) > size(before, table));
     }
 
     /**
-     * Returns the estimated number of bytes that a written row adds to the application data. The
-     * result is negative if the row replaces a larger one.
+     * Returns the estimated number of bytes that a written row adds to the application data. The result is negative if
+     * the row replaces a larger one.
      */
     private <R> long applicationGrowth(State before, Tx.Change<R> change) {
         R replaced = replaced(before, change);
         return applicationBytes(change)
-                - (replaced == null
-                        ? 0
-                        : applicationBytes(new Tx.Change<>(change.table(), replaced)));
+                - (replaced == null ? 0 : applicationBytes(new Tx.Change<>(change.table(), replaced)));
     }
 
-    /**
-     * Returns the estimated size of a row in bytes, or 0 if its table does not hold application
-     * data.
-     */
+    /** Returns the estimated size of a row in bytes, or 0 if its table does not hold application data. */
     private <R> long applicationBytes(Tx.Change<R> change) {
         ToLongFunction<R> rowBytes = accountingOf(change.table()).rowBytes();
         return rowBytes == null ? 0 : rowBytes.applyAsLong(change.row());

@@ -19,13 +19,13 @@ import registry.server.state.Tx;
 import registry.server.txn.TxnOp;
 
 /**
- * A proposer that limits the repeated tag length of each service instance. This is the total length
- * of the instance's tags, multiplied by the number of its checks.
+ * A proposer that limits the repeated tag length of each service instance. This is the total length of the instance's
+ * tags, multiplied by the number of its checks.
  *
- * <p>Snapshots and responses repeat the tags of an instance in each of its checks, which can make
- * the output very large. {@link MemoryAdmissionControl} does not detect this growth, because the
- * checks share one copy of the tags in memory. An instance that already exceeds the limit can still
- * be updated, as long as the update does not increase its repeated tag length.
+ * <p>Snapshots and responses repeat the tags of an instance in each of its checks, which can make the output very
+ * large. {@link MemoryAdmissionControl} does not detect this growth, because the checks share one copy of the tags in
+ * memory. An instance that already exceeds the limit can still be updated, as long as the update does not increase its
+ * repeated tag length.
  */
 public record RepeatedTagsLimit(Proposer next, StateStore store) implements Proposer {
     private static final long MAX_LENGTH = 1 << 20;
@@ -48,8 +48,7 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
                     || (service != null && !service.tags().isEmpty());
         }
         return op instanceof TxnOp txn
-                && txn.txn().ops().stream()
-                        .anyMatch(step -> step.service() != null || step.check() != null);
+                && txn.txn().ops().stream().anyMatch(step -> step.service() != null || step.check() != null);
     }
 
     private static void check(Op<?> op, State before) {
@@ -77,13 +76,11 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
     private static Set<Instance> changedInstances(Tx trial) {
         Set<Instance> changed = Collections.newSetFromMap(new IdentityHashMap<>());
         for (Tx.Change<?> change : trial.placed()) {
-            Instance instance =
-                    switch (change.row()) {
-                        case Instance placed -> placed;
-                        case HealthCheck check ->
-                                CatalogTable.instance(trial, check.node(), check.serviceId());
-                        default -> null;
-                    };
+            Instance instance = switch (change.row()) {
+                case Instance placed -> placed;
+                case HealthCheck check -> CatalogTable.instance(trial, check.node(), check.serviceId());
+                default -> null;
+            };
             if (instance != null) {
                 changed.add(instance);
             }
@@ -95,10 +92,9 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
         if (instance == null) {
             return 0;
         }
-        long tagsLength =
-                instance.service().tags().stream()
-                        .mapToLong(tag -> tag.length() + TAG_OVERHEAD)
-                        .sum();
+        long tagsLength = instance.service().tags().stream()
+                .mapToLong(tag -> tag.length() + TAG_OVERHEAD)
+                .sum();
         return tagsLength * CatalogTable.instanceChecks(state, instance).size();
     }
 }

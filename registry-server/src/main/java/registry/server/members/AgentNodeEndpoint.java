@@ -28,53 +28,43 @@ import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
 
 /**
- * The internal routes that read, register and remove the nodes of agents. Unlike gossip, they are
- * authenticated, so they can replace and remove a {@linkplain CatalogMembers#isProtected protected}
- * node.
+ * The internal routes that read, register and remove the nodes of agents. Unlike gossip, they are authenticated, so
+ * they can replace and remove a {@linkplain CatalogMembers#isProtected protected} node.
  */
 public record AgentNodeEndpoint(ServerContext server) {
     /**
-     * The route by which an agent registers its own node, services and checks. It can {@linkplain
-     * CatalogOp.Register#createsAgentNode add a serfHealth check}. The request's name is the digest
-     * of the agent's node token. A check includes the time of its last status change if the agent
-     * knows that time.
+     * The route by which an agent registers its own node, services and checks. It can
+     * {@linkplain CatalogOp.Register#createsAgentNode add a serfHealth check}. The request's name is the digest of the
+     * agent's node token. A check includes the time of its last status change if the agent knows that time.
      */
-    public static final ServerRoute<AgentNodeEndpoint> REGISTER =
-            ServerRoute.write("PUT", "Catalog.Register", AgentNodeEndpoint::register)
-                    .timedAs("catalog.register");
+    public static final ServerRoute<AgentNodeEndpoint> REGISTER = ServerRoute.write(
+                    "PUT", "Catalog.Register", AgentNodeEndpoint::register)
+            .timedAs("catalog.register");
 
-    /**
-     * The route by which a leaving agent removes its node, if that is protected and has the {@code
-     * id}.
-     */
+    /** The route by which a leaving agent removes its node, if that is protected and has the {@code id}. */
     public static final ServerRoute<AgentNodeEndpoint> LEAVE =
             ServerRoute.write("PUT", "Catalog.Leave", AgentNodeEndpoint::leave, "id");
 
     /**
-     * The route by which an operator removes a protected node whose agent is gone. Returns whether
-     * the node was removed. With the parameter {@code failed}, a live agent is an error.
+     * The route by which an operator removes a protected node whose agent is gone. Returns whether the node was
+     * removed. With the parameter {@code failed}, a live agent is an error.
      */
     public static final ServerRoute<AgentNodeEndpoint> FORCE_LEAVE =
             ServerRoute.write("PUT", "Catalog.ForceLeave", AgentNodeEndpoint::forceLeave, "failed");
 
     /**
-     * The route by which anti-entropy reads its node and the {@linkplain #isVisible visible}
-     * services. The node is null unless the caller may write it. An agent without that permission
-     * therefore tries to register its node, and reports the denial before a removal is lost.
+     * The route by which anti-entropy reads its node and the {@linkplain #isVisible visible} services. The node is null
+     * unless the caller may write it. An agent without that permission therefore tries to register its node, and
+     * reports the denial before a removal is lost.
      */
     public static final ServerRoute<AgentNodeEndpoint> SERVICES =
-            ServerRoute.unfilteredQuery(
-                    "Catalog.AgentServices", ServerRoute.Check.none(), AgentNodeEndpoint::services);
+            ServerRoute.unfilteredQuery("Catalog.AgentServices", ServerRoute.Check.none(), AgentNodeEndpoint::services);
 
-    /**
-     * The route by which anti-entropy reads the {@linkplain #isVisible visible} checks of its node.
-     */
+    /** The route by which anti-entropy reads the {@linkplain #isVisible visible} checks of its node. */
     public static final ServerRoute<AgentNodeEndpoint> CHECKS =
-            ServerRoute.unfilteredQuery(
-                    "Catalog.AgentChecks", ServerRoute.Check.none(), AgentNodeEndpoint::checks);
+            ServerRoute.unfilteredQuery("Catalog.AgentChecks", ServerRoute.Check.none(), AgentNodeEndpoint::checks);
 
-    static final List<ServerRoute<AgentNodeEndpoint>> ROUTES =
-            List.of(REGISTER, LEAVE, FORCE_LEAVE, SERVICES, CHECKS);
+    static final List<ServerRoute<AgentNodeEndpoint>> ROUTES = List.of(REGISTER, LEAVE, FORCE_LEAVE, SERVICES, CHECKS);
 
     private ReadPlan services(ServerRequest request) {
         String name = request.name("node name");
@@ -98,25 +88,21 @@ public record AgentNodeEndpoint(ServerContext server) {
         return ReadPlan.of(
                 List.of(IndexKeys.nodeChecks(name)),
                 state -> state.index(IndexKeys.CHECKS),
-                (state, caller) ->
-                        CatalogTable.checksOn(state, name).stream()
-                                .filter(check ->
-                                        isVisible(caller, check.node(), check.serviceName()))
-                                .toList());
+                (state, caller) -> CatalogTable.checksOn(state, name).stream()
+                        .filter(check -> isVisible(caller, check.node(), check.serviceName()))
+                        .toList());
     }
 
     /**
-     * Returns whether anti-entropy sees an entry. Unlike in the HTTP API, {@code node:write} is
-     * enough, because an agent must see the entries that it has to remove.
+     * Returns whether anti-entropy sees an entry. Unlike in the HTTP API, {@code node:write} is enough, because an
+     * agent must see the entries that it has to remove.
      */
     private static boolean isVisible(Authorizer caller, String node, String service) {
-        return caller.allows(Permission.write(Resource.NODE, node))
-                || CatalogFeature.canRead(caller, node, service);
+        return caller.allows(Permission.write(Resource.NODE, node)) || CatalogFeature.canRead(caller, node, service);
     }
 
     ApiResponse register(State state, Authorizer caller, ServerRequest request) {
-        var registration =
-                RequestBodyDecoder.readInternal(request.body(), CatalogRegistration.class);
+        var registration = RequestBodyDecoder.readInternal(request.body(), CatalogRegistration.class);
         Optional<Node> predecessor = protectedPredecessor(state, registration, request.name());
         predecessor.ifPresent(node -> requireMayReplace(state, caller, registration, node));
         if (!caller.isUnrestricted()) {
@@ -126,8 +112,7 @@ public record AgentNodeEndpoint(ServerContext server) {
             // The command compares the node IDs only if it updates the node.
             throw new ApiException(
                     ApiException.Kind.NAME_RESERVED,
-                    "the node name %s belongs to a live agent with another node ID"
-                            .formatted(registration.node()));
+                    "the node name %s belongs to a live agent with another node ID".formatted(registration.node()));
         }
         Node idHolder = CatalogMembers.idHolder(
                 state,
@@ -140,8 +125,7 @@ public record AgentNodeEndpoint(ServerContext server) {
             throw new ApiException(ApiException.Kind.NAME_RESERVED, CatalogMembers.idConflictAdvice(idHolder));
         }
         var command =
-                CatalogOp.Register.fromAgent(
-                        CatalogFeature.validator(server).complete(registration));
+                CatalogOp.Register.fromAgent(CatalogFeature.validator(server).complete(registration));
         if (command.createsAgentNode(state)) {
             CatalogPermissions.putNode(state, caller, registration.id(), registration.node());
         }
@@ -161,37 +145,29 @@ public record AgentNodeEndpoint(ServerContext server) {
     }
 
     /** Returns the protected node of the same name, if it belongs to another installation. */
-    private Optional<Node> protectedPredecessor(
-            State state, CatalogRegistration registration, String tokenDigest) {
+    private Optional<Node> protectedPredecessor(State state, CatalogRegistration registration, String tokenDigest) {
         return Optional.ofNullable(protectedNode(state, registration.node()))
-                .filter(node ->
-                        CatalogMembers.isNewInstallation(
-                                state, node, registration.id(), tokenDigest));
+                .filter(node -> CatalogMembers.isNewInstallation(state, node, registration.id(), tokenDigest));
     }
 
     private static void requireMayReplace(
             State state, Authorizer caller, CatalogRegistration registration, Node predecessor) {
         boolean updatesNode = !registration.skipNodeUpdate();
-        boolean mayReplace =
-                updatesNode
-                        && caller.allows(Permission.write(Resource.NODE, predecessor.node()))
-                        && CatalogTable.hasFailed(state, predecessor.node());
+        boolean mayReplace = updatesNode
+                && caller.allows(Permission.write(Resource.NODE, predecessor.node()))
+                && CatalogTable.hasFailed(state, predecessor.node());
         if (!mayReplace) {
-            throw new ApiException(
-                    ApiException.Kind.NAME_RESERVED, readmissionAdvice(registration.node()));
+            throw new ApiException(ApiException.Kind.NAME_RESERVED, readmissionAdvice(registration.node()));
         }
     }
 
     static String readmissionAdvice(String node) {
-        return ErrorTexts.NAME_RESERVED
-                + ". Only if you reinstalled that host, run: registry force-leave "
-                + node;
+        return ErrorTexts.NAME_RESERVED + ". Only if you reinstalled that host, run: registry force-leave " + node;
     }
 
     private ApiResponse leave(State state, Authorizer caller, ServerRequest request) {
         String name = request.name();
-        caller.require(
-                Permission.write(Resource.NODE, CatalogTable.storedNodeName(state, name)), name);
+        caller.require(Permission.write(Resource.NODE, CatalogTable.storedNodeName(state, name)), name);
         Node node = protectedNode(state, name);
         // A leader that has no successor remains a Raft peer, so it keeps its node.
         if (node == null
@@ -220,15 +196,12 @@ public record AgentNodeEndpoint(ServerContext server) {
         return CatalogTable.hasFailed(state, node.node())
                 || server.members().all().stream()
                         .filter(member -> member.name().equalsIgnoreCase(node.node()))
-                        .anyMatch(member ->
-                                member.state() != MembershipView.State.ALIVE
-                                        || CatalogMembers.isNewInstallation(state, node, member));
+                        .anyMatch(member -> member.state() != MembershipView.State.ALIVE
+                                || CatalogMembers.isNewInstallation(state, node, member));
     }
 
     private @Nullable Node protectedNode(State state, String name) {
-        return CatalogMembers.isProtected(server.config().acl(), state, name)
-                ? CatalogTable.node(state, name)
-                : null;
+        return CatalogMembers.isProtected(server.config().acl(), state, name) ? CatalogTable.node(state, name) : null;
     }
 
     private static CatalogOp.Deregister removal(Node node) {

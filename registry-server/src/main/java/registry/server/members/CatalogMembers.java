@@ -28,26 +28,23 @@ import registry.server.state.StateStore;
 import registry.server.state.StateView;
 
 /**
- * A filtered view of the gossip members that the leader uses to reconcile the catalog. Gossip can
- * contain members of other clusters and forged records, so the view applies these rules:
+ * A filtered view of the gossip members that the leader uses to reconcile the catalog. Gossip can contain members of
+ * other clusters and forged records, so the view applies these rules:
  *
  * <ol>
- *   <li>A live member of another cluster is never registered. If it is already in the catalog, it
- *       is reported as having left.
- *   <li>A member without a cluster ID is not registered while servers of another cluster are
- *       visible.
- *   <li>An external node, which is registered without an agent, is not affected when a member with
- *       the same name fails or leaves. If ACLs are enabled, a live member with that name also
- *       cannot take over the node.
- *   <li>Gossip cannot move, replace or remove a {@linkplain #isProtected protected} node. A member
- *       that would do so is reported as failed until {@link AgentNodeEndpoint} has changed the
- *       node.
+ *   <li>A live member of another cluster is never registered. If it is already in the catalog, it is reported as having
+ *       left.
+ *   <li>A member without a cluster ID is not registered while servers of another cluster are visible.
+ *   <li>An external node, which is registered without an agent, is not affected when a member with the same name fails
+ *       or leaves. If ACLs are enabled, a live member with that name also cannot take over the node.
+ *   <li>Gossip cannot move, replace or remove a {@linkplain #isProtected protected} node. A member that would do so is
+ *       reported as failed until {@link AgentNodeEndpoint} has changed the node.
  *   <li>A live member is not registered while a node with another name {@linkplain #idHolder holds} its ID.
  * </ol>
  *
- * <p>Rules 1 and 4 report a live member as left or failed only after {@link #CONFIRMATION_DELAY},
- * so that the real member can refute a forged record. Under rule 1, a client agent has {@link
- * FailureTimeouts#otherClusterTimeout} instead. Only leader tasks call {@link #all}.
+ * <p>Rules 1 and 4 report a live member as left or failed only after {@link #CONFIRMATION_DELAY}, so that the real
+ * member can refute a forged record. Under rule 1, a client agent has {@link FailureTimeouts#otherClusterTimeout}
+ * instead. Only leader tasks call {@link #all}.
  */
 public final class CatalogMembers {
     public static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(3);
@@ -64,10 +61,7 @@ public final class CatalogMembers {
     private final Clock clock;
     private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofMinutes(10));
 
-    /**
-     * The {@link Clock#nanos} at which each member began to conflict with the catalog, by member
-     * name.
-     */
+    /** The {@link Clock#nanos} at which each member began to conflict with the catalog, by member name. */
     private Map<String, Long> conflictSince = Map.of();
 
     public CatalogMembers(
@@ -88,13 +82,11 @@ public final class CatalogMembers {
     }
 
     /**
-     * Returns the delay until the next reconciliation. This is normally {@code delay}, but it is at
-     * most one second while any member's gossip state conflicts with the catalog.
+     * Returns the delay until the next reconciliation. This is normally {@code delay}, but it is at most one second
+     * while any member's gossip state conflicts with the catalog.
      */
     public Duration limitDelay(Duration delay) {
-        return conflictSince.isEmpty() || delay.compareTo(RECHECK_INTERVAL) < 0
-                ? delay
-                : RECHECK_INTERVAL;
+        return conflictSince.isEmpty() || delay.compareTo(RECHECK_INTERVAL) < 0 ? delay : RECHECK_INTERVAL;
     }
 
     List<Peer> all() {
@@ -134,10 +126,9 @@ public final class CatalogMembers {
                 }
             } else if (cluster.isForeign(member)) {
                 if (node != null && !isExternal(catalog, node, member)) {
-                    Duration delay =
-                            member.server() || isNewInstallation(catalog, node, member)
-                                    ? CONFIRMATION_DELAY
-                                    : timeouts.otherClusterTimeout();
+                    Duration delay = member.server() || isNewInstallation(catalog, node, member)
+                            ? CONFIRMATION_DELAY
+                            : timeouts.otherClusterTimeout();
                     view.add(after(delay, member, departed, conflicts));
                 }
             } else if (idHolder != null) {
@@ -175,7 +166,8 @@ public final class CatalogMembers {
         }
         boolean isListed = members.stream()
                 .filter(member -> member.state() != State.FAILED && member.state() != State.LEFT)
-                .anyMatch(member -> member.name().equalsIgnoreCase(node.node()) && member.id().equalsIgnoreCase(id));
+                .anyMatch(member -> member.name().equalsIgnoreCase(node.node())
+                        && member.id().equalsIgnoreCase(id));
         boolean mayRunElsewhere = !node.address().equals(address)
                 && CatalogTable.hasSerfHealth(catalog, node.node())
                 && !CatalogTable.hasFailed(catalog, node.node())
@@ -192,8 +184,8 @@ public final class CatalogMembers {
     }
 
     /**
-     * Returns whether ACLs protect a node from forged gossip. This requires that the node is bound
-     * to a token with which its agent can update the node itself.
+     * Returns whether ACLs protect a node from forged gossip. This requires that the node is bound to a token with
+     * which its agent can update the node itself.
      */
     boolean isProtected(StateView catalog, String node) {
         return isProtected(acl, catalog, node);
@@ -212,15 +204,13 @@ public final class CatalogMembers {
     }
 
     /**
-     * Returns whether a node was registered through the catalog API and has no agent. Without ACLs,
-     * a member with the node's ID counts as its agent.
+     * Returns whether a node was registered through the catalog API and has no agent. Without ACLs, a member with the
+     * node's ID counts as its agent.
      */
     boolean isExternal(StateView catalog, @Nullable Node node, Peer member) {
         return node != null
                 && !hasAgent(catalog, node)
-                && (acl.enabled()
-                        || node.id().isEmpty()
-                        || !node.id().equals(Keys.fold(member.id())));
+                && (acl.enabled() || node.id().isEmpty() || !node.id().equals(Keys.fold(member.id())));
     }
 
     private boolean claimsExternalNode(StateView catalog, @Nullable Node node, Peer member) {
@@ -232,21 +222,18 @@ public final class CatalogMembers {
     }
 
     /**
-     * Returns whether a member has another data directory than the agent that owns its node. The
-     * node ID can be configured, so the node token is compared too. A node that was imported from
-     * Consul has no owner yet.
+     * Returns whether a member has another data directory than the agent that owns its node. The node ID can be
+     * configured, so the node token is compared too. A node that was imported from Consul has no owner yet.
      */
     static boolean isNewInstallation(StateView catalog, Node node, Peer member) {
-        return isNewInstallation(
-                catalog, node, member.id(), member.metadata().getOrDefault(NODE_TOKEN, ""));
+        return isNewInstallation(catalog, node, member.id(), member.metadata().getOrDefault(NODE_TOKEN, ""));
     }
 
     static boolean isNewInstallation(StateView catalog, Node node, String id, String tokenDigest) {
         String bound = AclTables.boundTo(catalog, node.node());
         return hasAgent(catalog, node)
                 && catalog.index(IndexKeys.awaited(node.node())) == 0
-                && (hasOtherId(node, id)
-                        || (bound != null && !tokenDigest.isEmpty() && !bound.equals(tokenDigest)));
+                && (hasOtherId(node, id) || (bound != null && !tokenDigest.isEmpty() && !bound.equals(tokenDigest)));
     }
 
     static boolean hasOtherId(Node node, String id) {
@@ -254,15 +241,13 @@ public final class CatalogMembers {
     }
 
     private static boolean hasAgent(StateView catalog, Node node) {
-        return CatalogTable.hasSerfHealth(catalog, node.node())
-                || AclTables.boundTo(catalog, node.node()) != null;
+        return CatalogTable.hasSerfHealth(catalog, node.node()) || AclTables.boundTo(catalog, node.node()) != null;
     }
 
     /**
-     * Records that a member conflicts with the catalog, and returns a copy of the member with the
-     * state that the reconciler should see. The copy has the state {@code confirmed} once the
-     * conflict has lasted for {@code delay}. Until then it has the state {@code STARTING}, which
-     * the reconciler ignores.
+     * Records that a member conflicts with the catalog, and returns a copy of the member with the state that the
+     * reconciler should see. The copy has the state {@code confirmed} once the conflict has lasted for {@code delay}.
+     * Until then it has the state {@code STARTING}, which the reconciler ignores.
      */
     private Peer after(Duration delay, Peer member, State confirmed, Map<String, Long> conflicts) {
         long now = clock.nanos();

@@ -5,15 +5,12 @@ import java.util.Optional;
 import registry.common.identity.MembershipView;
 import registry.server.raft.Consensus;
 
-/**
- * A classifier that distinguishes the gossip members of this server's cluster from those of other
- * clusters.
- */
+/** A classifier that distinguishes the gossip members of this server's cluster from those of other clusters. */
 public record ClusterMembers(Consensus consensus) {
     /**
-     * Returns whether a member announces the ID of another cluster. After a recovery with {@code
-     * peers.json}, a client agent may still announce the ID of the replaced cluster. Such an agent
-     * is not foreign, because it will soon switch to this cluster.
+     * Returns whether a member announces the ID of another cluster. After a recovery with {@code peers.json}, a client
+     * agent may still announce the ID of the replaced cluster. Such an agent is not foreign, because it will soon
+     * switch to this cluster.
      */
     public boolean isForeign(MembershipView.Peer member) {
         Optional<String> localId = consensus.clusterId();

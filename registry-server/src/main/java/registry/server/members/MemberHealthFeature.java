@@ -20,25 +20,22 @@ public final class MemberHealthFeature implements Feature {
     @Override
     public List<LeaderTask> leaderTasks(ServerContext server) {
         ServerConfig config = server.config();
-        var members =
-                new CatalogMembers(
-                        server.members(),
-                        server.store(),
-                        server.consensus(),
-                        config.acl(),
-                        config.nodeName(),
-                        config.failureTimeouts(),
-                        server.clock());
-        var reconciler =
-                new SerfHealthReconciler(
-                        server.store(),
-                        new CatalogEndpoint(
-                                server.internalProposer(), CatalogFeature.validator(server)),
-                        members,
-                        config.nodeName(),
-                        config.reconnectTimeout(),
-                        config.failureTimeouts(),
-                        server.clock());
+        var members = new CatalogMembers(
+                server.members(),
+                server.store(),
+                server.consensus(),
+                config.acl(),
+                config.nodeName(),
+                config.failureTimeouts(),
+                server.clock());
+        var reconciler = new SerfHealthReconciler(
+                server.store(),
+                new CatalogEndpoint(server.internalProposer(), CatalogFeature.validator(server)),
+                members,
+                config.nodeName(),
+                config.reconnectTimeout(),
+                config.failureTimeouts(),
+                server.clock());
         return List.of(new LeaderTask("members", term -> members.limitDelay(reconciler.run(term))));
     }
 }

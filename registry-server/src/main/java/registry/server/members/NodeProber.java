@@ -16,9 +16,9 @@ import registry.server.state.Keys;
 /**
  * Probes nodes in the background when the leader cannot rely on gossip for their status.
  *
- * <p>The caller works in rounds. In each round, it requests the status of every node that it needs
- * and then calls {@link #endRound}. Each of those nodes is probed about once per second. Probing of
- * a node stops after a round in which its status was not requested. This class is not thread-safe.
+ * <p>The caller works in rounds. In each round, it requests the status of every node that it needs and then calls
+ * {@link #endRound}. Each of those nodes is probed about once per second. Probing of a node stops after a round in
+ * which its status was not requested. This class is not thread-safe.
  */
 final class NodeProber {
     private static final Duration PROBE_INTERVAL = Duration.ofSeconds(1);
@@ -31,16 +31,16 @@ final class NodeProber {
     private Map<String, Target> previousRound = new HashMap<>();
     private Map<String, Target> thisRound = new HashMap<>();
 
-    /**
-     * The probe state of one node. Each timestamp is the value of {@link Clock#nanos} at the start
-     * of a probe.
-     */
+    /** The probe state of one node. Each timestamp is the value of {@link Clock#nanos} at the start of a probe. */
     private static final class Target {
-        @Nullable CompletableFuture<ProbeResult> running;
+        @Nullable
+        CompletableFuture<ProbeResult> running;
+
         long lastStart;
 
         /** The result of the last completed probe, or null if none has completed. */
-        @Nullable ProbeResult lastResult;
+        @Nullable
+        ProbeResult lastResult;
 
         long firstFailure;
         long lastFailure;
@@ -59,25 +59,19 @@ final class NodeProber {
         this.clock = clock;
     }
 
-    /**
-     * Returns whether the last completed probe of the node failed. Also starts the next probe if it
-     * is due.
-     */
+    /** Returns whether the last completed probe of the node failed. Also starts the next probe if it is due. */
     boolean isFailing(Node node) {
         return poll(node).isFailing();
     }
 
     /**
-     * Returns whether the node's probes have been failing continuously for at least the failure
-     * timeout. If the host is up and only the agent is down, a longer timeout gives the agent time
-     * to restart.
+     * Returns whether the node's probes have been failing continuously for at least the failure timeout. If the host is
+     * up and only the agent is down, a longer timeout gives the agent time to restart.
      */
     boolean hasTimedOut(Node node) {
         Target target = poll(node);
         Duration timeout =
-                target.lastResult == ProbeResult.AGENT_DOWN
-                        ? timeouts.restartTimeout()
-                        : timeouts.directProbeTimeout();
+                target.lastResult == ProbeResult.AGENT_DOWN ? timeouts.restartTimeout() : timeouts.directProbeTimeout();
         if (target.wasInOtherCluster) {
             timeout = timeouts.otherClusterTimeout();
         }
@@ -103,10 +97,8 @@ final class NodeProber {
 
     /** Records the result of a completed probe, and starts the next one if it is due. */
     private Target poll(Node node) {
-        Target target =
-                thisRound.computeIfAbsent(
-                        Keys.fold(node.node()),
-                        name -> previousRound.getOrDefault(name, new Target()));
+        Target target = thisRound.computeIfAbsent(
+                Keys.fold(node.node()), name -> previousRound.getOrDefault(name, new Target()));
         if (target.running != null && target.running.isDone()) {
             if (!target.isFailing()) {
                 target.firstFailure = target.lastStart;
@@ -118,13 +110,10 @@ final class NodeProber {
             target.running = null;
         }
         long now = clock.nanos();
-        boolean isDue =
-                target.lastResult == null || now - target.lastStart >= PROBE_INTERVAL.toNanos();
+        boolean isDue = target.lastResult == null || now - target.lastStart >= PROBE_INTERVAL.toNanos();
         if (target.running == null && isDue) {
             target.lastStart = now;
-            target.running =
-                    CompletableFuture.supplyAsync(
-                            () -> probe(node), task -> clock.start("node-probe", task));
+            target.running = CompletableFuture.supplyAsync(() -> probe(node), task -> clock.start("node-probe", task));
         }
         return target;
     }

@@ -36,39 +36,33 @@ import registry.server.state.State;
 import registry.server.state.StateStore;
 
 /**
- * The leader task that reconciles the catalog with gossip. An alive member has a node with a
- * passing serfHealth check, plus the {@code consul} service if it is a server. A failed member has
- * a critical serfHealth check. A member that has left is deregistered. Every run compares all
- * members and proposes only the differences, in three phases:
+ * The leader task that reconciles the catalog with gossip. An alive member has a node with a passing serfHealth check,
+ * plus the {@code consul} service if it is a server. A failed member has a critical serfHealth check. A member that has
+ * left is deregistered. Every run compares all members and proposes only the differences, in three phases:
  *
  * <ol>
  *   <li>{@link #reconcileMembers} applies the state of each gossip member to its node.
  *   <li>{@link #deregisterForgotten} removes the nodes of failed members that gossip has dropped.
- *   <li>{@link #reconcileUnknown} probes and eventually removes the nodes that gossip does not
- *       know.
+ *   <li>{@link #reconcileUnknown} probes and eventually removes the nodes that gossip does not know.
  * </ol>
  *
- * <p>Agents and earlier writes of the same run change the catalog, so each decision reads the
- * current state.
+ * <p>Agents and earlier writes of the same run change the catalog, so each decision reads the current state.
  *
  * <p>In three cases gossip cannot be relied on, and the leader probes the node directly:
  *
  * <ul>
- *   <li>The node is not a gossip member, for example after all agents have restarted. It is marked
- *       critical once its probes have failed for about as long as gossip takes to detect a failure.
- *   <li>Gossip reported the member as failed or left at the start of the term. This server may have
- *       been partitioned and hold an outdated record, so a probe must confirm the record.
- *   <li>A new installation has the name of an unprotected node, which it may replace only if that
- *       has failed.
+ *   <li>The node is not a gossip member, for example after all agents have restarted. It is marked critical once its
+ *       probes have failed for about as long as gossip takes to detect a failure.
+ *   <li>Gossip reported the member as failed or left at the start of the term. This server may have been partitioned
+ *       and hold an outdated record, so a probe must confirm the record.
+ *   <li>A new installation has the name of an unprotected node, which it may replace only if that has failed.
  * </ul>
  *
- * <p>A node's tagged addresses and metadata come from its agent's own registration and are
- * preserved.
+ * <p>A node's tagged addresses and metadata come from its agent's own registration and are preserved.
  *
  * <p>A failed member is reaped after {@code reconnect_timeout}. This class removes its node, and
- * {@code registry.agent.gossip.member.MemberTable} removes its gossip record. That removal can be
- * forged, so the leader measures the timeout of a {@linkplain CatalogMembers#isProtected protected}
- * node itself.
+ * {@code registry.agent.gossip.member.MemberTable} removes its gossip record. That removal can be forged, so the leader
+ * measures the timeout of a {@linkplain CatalogMembers#isProtected protected} node itself.
  */
 public final class SerfHealthReconciler {
     private static final Logger log = LoggerFactory.getLogger(SerfHealthReconciler.class);
@@ -77,35 +71,34 @@ public final class SerfHealthReconciler {
     private static final Duration PROBING_INTERVAL = Duration.ofMillis(250);
 
     /**
-     * The period at the start of a term in which the leader does not trust gossip about members
-     * that have failed or left. That gossip may be outdated if the leader was partitioned before
-     * the election. A probe must therefore confirm that such a member is gone.
+     * The period at the start of a term in which the leader does not trust gossip about members that have failed or
+     * left. That gossip may be outdated if the leader was partitioned before the election. A probe must therefore
+     * confirm that such a member is gone.
      */
     private static final Duration TERM_START_PERIOD = Duration.ofSeconds(2);
 
     /**
-     * How long the leader waits before it probes a new node that has a serfHealth check but no node
-     * ID. Such a node was registered through the catalog API and has no agent. The value matches
-     * Consul, which removes such a node within 60 seconds.
+     * How long the leader waits before it probes a new node that has a serfHealth check but no node ID. Such a node was
+     * registered through the catalog API and has no agent. The value matches Consul, which removes such a node within
+     * 60 seconds.
      */
     private static final Duration AGENTLESS_GRACE_PERIOD = Duration.ofSeconds(60);
 
     /**
-     * How long the leader waits for the agent of a node that was imported from Consul to join. The
-     * node is left unchanged during this time, and is deregistered if the agent does not join.
+     * How long the leader waits for the agent of a node that was imported from Consul to join. The node is left
+     * unchanged during this time, and is deregistered if the agent does not join.
      */
     private static final Duration IMPORTED_NODE_TIMEOUT = Duration.ofMinutes(10);
 
     private static final String CONSUL = "consul";
-    private static final Map<String, String> SERVER_META =
-            Map.of(
-                    "non_voter", "false",
-                    "raft_version", "3",
-                    "read_replica", "false",
-                    "serf_protocol_current", "2",
-                    "serf_protocol_max", "5",
-                    "serf_protocol_min", "1",
-                    "version", ConsulVersion.TEXT);
+    private static final Map<String, String> SERVER_META = Map.of(
+            "non_voter", "false",
+            "raft_version", "3",
+            "read_replica", "false",
+            "serf_protocol_current", "2",
+            "serf_protocol_max", "5",
+            "serf_protocol_min", "1",
+            "version", ConsulVersion.TEXT);
 
     private final StateStore store;
     private final CatalogEndpoint catalog;
@@ -117,15 +110,14 @@ public final class SerfHealthReconciler {
     private final Map<String, Long> unknownSince = new HashMap<>();
 
     /**
-     * The names of the members that were last seen in the failed state. After gossip drops one of
-     * these members, its node is deregistered unless it is protected or external.
+     * The names of the members that were last seen in the failed state. After gossip drops one of these members, its
+     * node is deregistered unless it is protected or external.
      */
     private final Set<String> failed = new HashSet<>();
 
     /**
-     * The members that were {@code FAILED} or {@code LEFT} in gossip during the {@link
-     * #TERM_START_PERIOD} and have not returned since. A probe must confirm that such a member is
-     * gone.
+     * The members that were {@code FAILED} or {@code LEFT} in gossip during the {@link #TERM_START_PERIOD} and have not
+     * returned since. A probe must confirm that such a member is gone.
      */
     private final Set<String> unconfirmed = new HashSet<>();
 
@@ -137,8 +129,8 @@ public final class SerfHealthReconciler {
      * Creates a reconciler.
      *
      * @param self the name of this server's node, which the reconciler never deregisters
-     * @param reconnectTimeout the time after which a node that is unknown to gossip is
-     *     deregistered. Imported nodes use {@link #IMPORTED_NODE_TIMEOUT} instead.
+     * @param reconnectTimeout the time after which a node that is unknown to gossip is deregistered. Imported nodes use
+     *     {@link #IMPORTED_NODE_TIMEOUT} instead.
      */
     public SerfHealthReconciler(
             StateStore store,
@@ -155,16 +147,11 @@ public final class SerfHealthReconciler {
         this.reconnectTimeout = reconnectTimeout;
         this.timeouts = timeouts;
         this.clock = clock;
-        this.prober =
-                new NodeProber(
-                        node ->
-                                members.probe(
-                                        node,
-                                        Objects.requireNonNullElse(
-                                                AclTables.boundTo(store.current(), node.node()),
-                                                "")),
-                        timeouts,
-                        clock);
+        this.prober = new NodeProber(
+                node -> members.probe(
+                        node, Objects.requireNonNullElse(AclTables.boundTo(store.current(), node.node()), "")),
+                timeouts,
+                clock);
     }
 
     /** Reconciles all nodes, waits for the writes, and returns the delay until the next run. */
@@ -195,8 +182,7 @@ public final class SerfHealthReconciler {
     private void updateUnconfirmed(List<Peer> all, long now) {
         Set<String> gone = new HashSet<>();
         for (Peer member : all) {
-            if (member.state() == MembershipView.State.FAILED
-                    || member.state() == MembershipView.State.LEFT) {
+            if (member.state() == MembershipView.State.FAILED || member.state() == MembershipView.State.LEFT) {
                 gone.add(Keys.fold(member.name()));
             }
         }
@@ -209,8 +195,8 @@ public final class SerfHealthReconciler {
     // Phase 1: gossip members
 
     /**
-     * Reconciles each member, and returns the folded names of the nodes that the later phases must
-     * leave alone. These exclude protected nodes that have failed, which phase 3 reaps.
+     * Reconciles each member, and returns the folded names of the nodes that the later phases must leave alone. These
+     * exclude protected nodes that have failed, which phase 3 reaps.
      */
     private Set<String> reconcileMembers(List<Peer> all) {
         Set<String> known = new HashSet<>();
@@ -219,16 +205,14 @@ public final class SerfHealthReconciler {
             if (member.state() != MembershipView.State.FAILED || !isProtected(member.name())) {
                 known.add(Keys.fold(member.name()));
             }
-            runLoggingRejection(
-                    member.name(),
-                    () -> {
-                        switch (member.state()) {
-                            case ALIVE -> reconcileAlive(member, batch);
-                            case FAILED -> reconcileFailed(member, all, batch);
-                            case LEFT -> reconcileLeft(member);
-                            case STARTING, LEAVING -> {}
-                        }
-                    });
+            runLoggingRejection(member.name(), () -> {
+                switch (member.state()) {
+                    case ALIVE -> reconcileAlive(member, batch);
+                    case FAILED -> reconcileFailed(member, all, batch);
+                    case LEFT -> reconcileLeft(member);
+                    case STARTING, LEAVING -> {}
+                }
+            });
         }
         registerAll(batch);
         return known;
@@ -236,10 +220,7 @@ public final class SerfHealthReconciler {
 
     private void reconcileFailed(Peer member, List<Peer> all, List<CatalogRegistration> batch) {
         Node node = nodeUnlessCritical(member.name());
-        if (node != null
-                && !hasBecomeExternal(node, member)
-                && !isBeingRenamed(node, all)
-                && isConfirmedGone(node)) {
+        if (node != null && !hasBecomeExternal(node, member) && !isBeingRenamed(node, all) && isConfirmedGone(node)) {
             markCritical(node, batch);
         }
     }
@@ -261,8 +242,8 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Returns whether this run moves a node to the new name of its agent. Marking the old name as
-     * critical would race with that registration, and could rename the node back.
+     * Returns whether this run moves a node to the new name of its agent. Marking the old name as critical would race
+     * with that registration, and could rename the node back.
      */
     private boolean isBeingRenamed(Node node, List<Peer> all) {
         State state = store.current();
@@ -292,10 +273,9 @@ public final class SerfHealthReconciler {
             retire(state, node, member);
             node = null;
         }
-        boolean sameNode =
-                node != null
-                        && node.address().equals(member.address())
-                        && node.id().equals(Keys.fold(member.id()));
+        boolean sameNode = node != null
+                && node.address().equals(member.address())
+                && node.id().equals(Keys.fold(member.id()));
         NodeService service = member.server() ? consulService(member) : null;
         if (service == null) {
             deregisterFormerServer(state, member.name());
@@ -308,24 +288,23 @@ public final class SerfHealthReconciler {
         }
         rejectForeignId(state, member);
         log.info("member joined, marking health alive: name={}", member.name());
-        batch.add(
-                new CatalogRegistration(
-                        /* datacenter= */ "",
-                        member.id(),
-                        /* node= */ member.name(),
-                        member.address(),
-                        node == null ? null : node.taggedAddresses(),
-                        /* nodeMeta= */ node == null ? null : node.meta(),
-                        node == null ? null : node.locality(),
-                        service,
-                        List.of(SerfHealth.passing(member.name())),
-                        sameNode));
+        batch.add(new CatalogRegistration(
+                /* datacenter= */ "",
+                member.id(),
+                /* node= */ member.name(),
+                member.address(),
+                node == null ? null : node.taggedAddresses(),
+                /* nodeMeta= */ node == null ? null : node.meta(),
+                node == null ? null : node.locality(),
+                service,
+                List.of(SerfHealth.passing(member.name())),
+                sameNode));
     }
 
     /**
-     * Lets a new installation replace a failed node. If their IDs differ, the node is only marked
-     * critical, and the next registration replaces it atomically. A deregistration could arrive
-     * after the new agent's own registration and delete the new node.
+     * Lets a new installation replace a failed node. If their IDs differ, the node is only marked critical, and the
+     * next registration replaces it atomically. A deregistration could arrive after the new agent's own registration
+     * and delete the new node.
      */
     private void retire(State state, Node node, Peer member) {
         log.info("member was reinstalled, replacing its previous node: name={}", member.name());
@@ -337,8 +316,8 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Removes the {@code consul} service of a server that has returned as a client agent. A service
-     * with that ID that a user has registered lacks the server metadata, and is kept.
+     * Removes the {@code consul} service of a server that has returned as a client agent. A service with that ID that a
+     * user has registered lacks the server metadata, and is kept.
      */
     private void deregisterFormerServer(State state, String node) {
         Instance instance = CatalogTable.instance(state, node, CONSUL);
@@ -350,22 +329,19 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Returns whether the agent of a node is gone, although gossip lists another installation under
-     * its name. A node that is still passing gets the usual time to respond, unless the new
-     * installation occupies its address.
+     * Returns whether the agent of a node is gone, although gossip lists another installation under its name. A node
+     * that is still passing gets the usual time to respond, unless the new installation occupies its address.
      */
     private boolean hasFailed(State state, Node node, Peer member) {
         if (HealthCheck.CRITICAL.equals(serfHealth(state, node.node()))) {
             return true;
         }
-        return node.address().equals(member.address())
-                ? prober.isFailing(node)
-                : prober.hasTimedOut(node);
+        return node.address().equals(member.address()) ? prober.isFailing(node) : prober.hasTimedOut(node);
     }
 
     /**
-     * Rejects a member that would rename a protected node. Node IDs and digests are public, so only
-     * the agent's authenticated registration may rename such a node.
+     * Rejects a member that would rename a protected node. Node IDs and digests are public, so only the agent's
+     * authenticated registration may rename such a node.
      */
     private void rejectForeignId(State state, Peer member) {
         Node sameId = CatalogTable.nodeById(state, member.id());
@@ -404,10 +380,10 @@ public final class SerfHealthReconciler {
     // Phase 3: nodes that gossip does not know
 
     /**
-     * Reconciles the nodes that have a serfHealth check but are unknown to gossip, and the
-     * protected nodes that have failed. Such a node is probed, marked critical if its probes keep
-     * failing, and deregistered after {@code reconnect_timeout}. An imported node that is still
-     * waiting for its agent is not probed, and is deregistered after {@code IMPORTED_NODE_TIMEOUT}.
+     * Reconciles the nodes that have a serfHealth check but are unknown to gossip, and the protected nodes that have
+     * failed. Such a node is probed, marked critical if its probes keep failing, and deregistered after
+     * {@code reconnect_timeout}. An imported node that is still waiting for its agent is not probed, and is
+     * deregistered after {@code IMPORTED_NODE_TIMEOUT}.
      */
     private void reconcileUnknown(Set<String> known, long now) {
         State state = store.current();
@@ -429,8 +405,7 @@ public final class SerfHealthReconciler {
                 String reason = imported ? "import-timeout" : "reaped";
                 runLoggingRejection(node, () -> deregister(node, reason));
             } else if (!imported) {
-                boolean isNew =
-                        since != termStart && unknownFor.compareTo(AGENTLESS_GRACE_PERIOD) < 0;
+                boolean isNew = since != termStart && unknownFor.compareTo(AGENTLESS_GRACE_PERIOD) < 0;
                 probeUnknown(node, isNew, batch);
             }
         }
@@ -438,24 +413,23 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Returns the time after which an unknown node is deregistered. A node that is not critical may
-     * only be paused, so a short {@code reconnect_timeout} must not preempt its probes.
+     * Returns the time after which an unknown node is deregistered. A node that is not critical may only be paused, so
+     * a short {@code reconnect_timeout} must not preempt its probes.
      */
     private Duration reapTimeout(String name) {
         Duration longestProbeTimeout = timeouts.otherClusterTimeout();
-        return reconnectTimeout.compareTo(longestProbeTimeout) < 0
-                        && nodeUnlessCritical(name) != null
+        return reconnectTimeout.compareTo(longestProbeTimeout) < 0 && nodeUnlessCritical(name) != null
                 ? longestProbeTimeout
                 : reconnectTimeout;
     }
 
     /**
-     * Probes a node that is unknown to gossip, and marks it critical once the probes have failed
-     * for long enough. A node without a node ID is not probed during its grace period.
+     * Probes a node that is unknown to gossip, and marks it critical once the probes have failed for long enough. A
+     * node without a node ID is not probed during its grace period.
      *
-     * @param isNew whether the node is in its grace period, which starts when the node becomes
-     *     unknown to gossip and lasts for {@code AGENTLESS_GRACE_PERIOD}. A node that was already
-     *     unknown when this leader's term began has no grace period.
+     * @param isNew whether the node is in its grace period, which starts when the node becomes unknown to gossip and
+     *     lasts for {@code AGENTLESS_GRACE_PERIOD}. A node that was already unknown when this leader's term began has
+     *     no grace period.
      */
     private void probeUnknown(String name, boolean isNew, List<CatalogRegistration> batch) {
         Node node = nodeUnlessCritical(name);
@@ -484,15 +458,11 @@ public final class SerfHealthReconciler {
 
     /** Proposes the registrations concurrently, so that their log entries share an fsync. */
     private void registerAll(List<CatalogRegistration> batch) {
-        CompletableFuture<?>[] registered =
-                batch.stream()
-                        .map(node ->
-                                CompletableFuture.runAsync(
-                                        () ->
-                                                runLoggingRejection(
-                                                        node.node(), () -> catalog.addMember(node)),
-                                        task -> clock.start("member-registration", task)))
-                        .toArray(CompletableFuture[]::new);
+        CompletableFuture<?>[] registered = batch.stream()
+                .map(node -> CompletableFuture.runAsync(
+                        () -> runLoggingRejection(node.node(), () -> catalog.addMember(node)),
+                        task -> clock.start("member-registration", task)))
+                .toArray(CompletableFuture[]::new);
         try {
             CompletableFuture.allOf(registered).join();
         } catch (CompletionException e) {
@@ -501,9 +471,8 @@ public final class SerfHealthReconciler {
     }
 
     /**
-     * Runs the reconciliation work for one member. If the work is rejected, for example because of
-     * a name conflict, logs the error and returns normally, so that the other members are still
-     * reconciled.
+     * Runs the reconciliation work for one member. If the work is rejected, for example because of a name conflict,
+     * logs the error and returns normally, so that the other members are still reconciled.
      */
     private static void runLoggingRejection(String name, Runnable work) {
         try {
@@ -522,14 +491,11 @@ public final class SerfHealthReconciler {
 
     private @Nullable Node nodeUnlessCritical(String name) {
         State state = store.current();
-        return HealthCheck.CRITICAL.equals(serfHealth(state, name))
-                ? null
-                : CatalogTable.node(state, name);
+        return HealthCheck.CRITICAL.equals(serfHealth(state, name)) ? null : CatalogTable.node(state, name);
     }
 
     private static NodeService consulService(Peer member) {
-        return NodeService.of(
-                CONSUL, CONSUL, List.of(), new TreeMap<>(SERVER_META), member.rpcPort());
+        return NodeService.of(CONSUL, CONSUL, List.of(), new TreeMap<>(SERVER_META), member.rpcPort());
     }
 
     private static boolean hasConsulService(State state, String node, NodeService expected) {

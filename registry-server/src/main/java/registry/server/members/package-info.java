@@ -1,6 +1,4 @@
-/**
- * Keeps the catalog's nodes and their {@code serfHealth} checks in sync with the gossip members.
- */
+/** Keeps the catalog's nodes and their {@code serfHealth} checks in sync with the gossip members. */
 @NullMarked
 package registry.server.members;
 

@@ -35,54 +35,36 @@ import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
 
 /**
- * The {@code /v1/operator} endpoints for Raft peers, Autopilot and usage. The endpoints that exist
- * in Consul 1.9.8 are modeled on that version.
+ * The {@code /v1/operator} endpoints for Raft peers, Autopilot and usage. The endpoints that exist in Consul 1.9.8 are
+ * modeled on that version.
  */
 public record OperatorEndpoint(
-        Proposer proposer,
-        Consensus consensus,
-        AutopilotHealthMonitor autopilot,
-        String datacenter) {
+        Proposer proposer, Consensus consensus, AutopilotHealthMonitor autopilot, String datacenter) {
     private static final String AUTOPILOT = "/v1/operator/autopilot/";
     private static final String RAFT = "/v1/operator/raft/";
 
     /**
-     * The route that returns the Raft configuration. With {@code ?stale}, the agent responds from
-     * its local view if the request is for its own datacenter.
+     * The route that returns the Raft configuration. With {@code ?stale}, the agent responds from its local view if the
+     * request is for its own datacenter.
      */
-    public static final ServerRoute<OperatorEndpoint> RAFT_CONFIGURATION =
-            ServerRoute.leaderQuery("GET", RAFT + "configuration", OperatorEndpoint::servers)
-                    .with(RouteFlag.AGENT_HANDLER);
+    public static final ServerRoute<OperatorEndpoint> RAFT_CONFIGURATION = ServerRoute.leaderQuery(
+                    "GET", RAFT + "configuration", OperatorEndpoint::servers)
+            .with(RouteFlag.AGENT_HANDLER);
 
     public static final ServerRoute<OperatorEndpoint> AUTOPILOT_STATE =
             ServerRoute.leaderQuery("GET", AUTOPILOT + "state", OperatorEndpoint::state);
 
-    public static final List<ServerRoute<OperatorEndpoint>> ROUTES =
-            List.of(
-                    RAFT_CONFIGURATION,
-                    ServerRoute.leaderQuery("GET", AUTOPILOT + "health", OperatorEndpoint::health),
-                    ServerRoute.write(
-                                    "DELETE",
-                                    RAFT + "peer",
-                                    OperatorEndpoint::removePeer,
-                                    "id",
-                                    "address")
-                            .with(RouteFlag.RAFT_OPERATION),
-                    ServerRoute.write(
-                                    "POST",
-                                    RAFT + "transfer-leader",
-                                    OperatorEndpoint::transfer,
-                                    "id")
-                            .with(RouteFlag.RAFT_OPERATION),
-                    ServerRoute.leaderQuery(
-                            "GET", AUTOPILOT + "configuration", OperatorEndpoint::configuration),
-                    ServerRoute.write(
-                            "PUT",
-                            AUTOPILOT + "configuration",
-                            OperatorEndpoint::setConfiguration,
-                            "cas"),
-                    AUTOPILOT_STATE,
-                    ServerRoute.leaderQuery("GET", "/v1/operator/usage", OperatorEndpoint::usage));
+    public static final List<ServerRoute<OperatorEndpoint>> ROUTES = List.of(
+            RAFT_CONFIGURATION,
+            ServerRoute.leaderQuery("GET", AUTOPILOT + "health", OperatorEndpoint::health),
+            ServerRoute.write("DELETE", RAFT + "peer", OperatorEndpoint::removePeer, "id", "address")
+                    .with(RouteFlag.RAFT_OPERATION),
+            ServerRoute.write("POST", RAFT + "transfer-leader", OperatorEndpoint::transfer, "id")
+                    .with(RouteFlag.RAFT_OPERATION),
+            ServerRoute.leaderQuery("GET", AUTOPILOT + "configuration", OperatorEndpoint::configuration),
+            ServerRoute.write("PUT", AUTOPILOT + "configuration", OperatorEndpoint::setConfiguration, "cas"),
+            AUTOPILOT_STATE,
+            ServerRoute.leaderQuery("GET", "/v1/operator/usage", OperatorEndpoint::usage));
 
     private static final String RAFT_PROTOCOL_VERSION = "3";
     private static final int UNHEALTHY_STATUS = 429;
@@ -100,13 +82,7 @@ public record OperatorEndpoint(
         for (Consensus.Peer peer : consensus.peers()) {
             String node = peer.node().isEmpty() ? "(unknown)" : peer.node();
             var server =
-                    new RaftServer(
-                            peer.id(),
-                            node,
-                            peer.address(),
-                            peer.leader(),
-                            RAFT_PROTOCOL_VERSION,
-                            peer.voter());
+                    new RaftServer(peer.id(), node, peer.address(), peer.leader(), RAFT_PROTOCOL_VERSION, peer.voter());
             servers.add(server);
         }
         return ApiResponse.json(request, new RaftConfiguration(servers, 0));
@@ -115,41 +91,34 @@ public record OperatorEndpoint(
     /**
      * Removes a Raft peer by ID or address.
      *
-     * <p>After a server's disk has been wiped, its old and new Raft IDs can both be in the
-     * configuration with the same node ID and address. If several peers match, this method
-     * therefore prefers an unresponsive one.
+     * <p>After a server's disk has been wiped, its old and new Raft IDs can both be in the configuration with the same
+     * node ID and address. If several peers match, this method therefore prefers an unresponsive one.
      */
     ApiResponse removePeer(State state, Authorizer caller, ServerRequest request) {
         String id = request.first("id");
         String address = request.first("address");
         boolean byId = !id.isEmpty();
         if (!byId && address.isEmpty()) {
-            throw ApiException.badRequest(
-                    "Bad request: Must specify either ?id with the server's ID or ?address with"
-                            + " IP:port of peer to remove");
+            throw ApiException.badRequest("Bad request: Must specify either ?id with the server's ID or ?address with"
+                    + " IP:port of peer to remove");
         }
         if (byId && !address.isEmpty()) {
             throw ApiException.badRequest("Bad request: Must specify only one of ?id or ?address");
         }
         requireAccessOnLeader(caller, AccessLevel.WRITE);
-        List<Consensus.FollowerProgress> matches =
-                consensus.progress().stream()
-                        .filter(follower ->
-                                byId
-                                        ? follower.peer().id().equals(id)
-                                                || follower.raftId().equals(id)
-                                        : follower.peer().address().equals(address))
-                        .toList();
+        List<Consensus.FollowerProgress> matches = consensus.progress().stream()
+                .filter(follower -> byId
+                        ? follower.peer().id().equals(id) || follower.raftId().equals(id)
+                        : follower.peer().address().equals(address))
+                .toList();
         if (matches.isEmpty()) {
             throw ApiException.rejected(
-                    "%s \"%s\" was not found in the Raft configuration",
-                    byId ? "id" : "address", byId ? id : address);
+                    "%s \"%s\" was not found in the Raft configuration", byId ? "id" : "address", byId ? id : address);
         }
-        Consensus.FollowerProgress peer =
-                matches.stream()
-                        .filter(follower -> !follower.responsive())
-                        .findFirst()
-                        .orElse(matches.getFirst());
+        Consensus.FollowerProgress peer = matches.stream()
+                .filter(follower -> !follower.responsive())
+                .findFirst()
+                .orElse(matches.getFirst());
         consensus.removeVoter(peer.raftId());
         return ApiResponse.empty(200);
     }
@@ -161,18 +130,15 @@ public record OperatorEndpoint(
     }
 
     /**
-     * Returns the number of nodes, services and instances in the catalog. Consul added this
-     * endpoint after version 1.9.
+     * Returns the number of nodes, services and instances in the catalog. Consul added this endpoint after version 1.9.
      */
     ApiResponse usage(State state, Authorizer caller, ServerRequest request) {
         requireAccessOnLeader(caller, AccessLevel.READ);
         UiEndpoint.Counts all = UiEndpoint.count(state);
-        int billable = all.serviceInstances() - CatalogTable.instancesOf(state, "consul").size();
-        var counts =
-                new OperatorUsage.Counts(
-                        all.nodes(), all.services(), all.serviceInstances(), Map.of(), billable);
-        return ApiResponse.json(
-                request, new OperatorUsage(Map.of(datacenter, counts), state.index(), 0, true));
+        int billable = all.serviceInstances()
+                - CatalogTable.instancesOf(state, "consul").size();
+        var counts = new OperatorUsage.Counts(all.nodes(), all.services(), all.serviceInstances(), Map.of(), billable);
+        return ApiResponse.json(request, new OperatorUsage(Map.of(datacenter, counts), state.index(), 0, true));
     }
 
     ApiResponse configuration(State state, Authorizer caller, ServerRequest request) {
@@ -181,14 +147,12 @@ public record OperatorEndpoint(
     }
 
     ApiResponse setConfiguration(State state, Authorizer caller, ServerRequest request) {
-        AutopilotConfig config =
-                RequestBodyDecoder.read(request.body(), OperatorEndpoint::parseConfig);
+        AutopilotConfig config = RequestBodyDecoder.read(request.body(), OperatorEndpoint::parseConfig);
         boolean conditional = request.has("cas");
         long cas = conditional ? parseCas(request.first("cas")) : 0;
         caller.require(Permission.write(Resource.OPERATOR, ""));
         AutopilotTable.Verb verb = conditional ? AutopilotTable.Verb.CAS : AutopilotTable.Verb.SET;
-        return ApiResponse.json(
-                request, proposer.propose(new AutopilotTable.Write(config, verb, cas)));
+        return ApiResponse.json(request, proposer.propose(new AutopilotTable.Write(config, verb, cas)));
     }
 
     private static long parseCas(String text) {
@@ -204,8 +168,7 @@ public record OperatorEndpoint(
         if (config.lastContactThreshold().isNegative()
                 || config.serverStabilizationTime().isNegative()) {
             throw ApiException.badRequest(
-                    "Bad request: LastContactThreshold and ServerStabilizationTime must not"
-                            + " be negative");
+                    "Bad request: LastContactThreshold and ServerStabilizationTime must not" + " be negative");
         }
         return config;
     }
@@ -221,8 +184,7 @@ public record OperatorEndpoint(
             server.set("SerfStatus", server.remove("Status"));
             server.remove("Meta");
         }
-        return ApiResponse.json(request, response)
-                .withStatus(health.healthy() ? 200 : UNHEALTHY_STATUS);
+        return ApiResponse.json(request, response).withStatus(health.healthy() ? 200 : UNHEALTHY_STATUS);
     }
 
     ApiResponse state(State state, Authorizer caller, ServerRequest request) {
@@ -242,9 +204,7 @@ public record OperatorEndpoint(
         }
         int tolerance = health.failureTolerance();
         return ApiResponse.json(
-                request,
-                new AutopilotState(
-                        health.healthy(), tolerance, tolerance, leader, servers, voters));
+                request, new AutopilotState(health.healthy(), tolerance, tolerance, leader, servers, voters));
     }
 
     private static AutopilotState.Server stateOf(ServerHealth server) {

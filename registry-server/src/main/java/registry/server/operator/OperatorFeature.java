@@ -13,13 +13,11 @@ public final class OperatorFeature implements Feature {
         return List.of(
                 new EndpointSpec<>(
                         OperatorEndpoint.ROUTES,
-                        server ->
-                                new OperatorEndpoint(
-                                        server.requestProposer(),
-                                        server.consensus(),
-                                        AutopilotFeature.healthMonitor(server),
-                                        server.config().datacenter())),
-                new EndpointSpec<>(
-                        StatusEndpoint.ROUTES, server -> new StatusEndpoint(server.client())));
+                        server -> new OperatorEndpoint(
+                                server.requestProposer(),
+                                server.consensus(),
+                                AutopilotFeature.healthMonitor(server),
+                                server.config().datacenter())),
+                new EndpointSpec<>(StatusEndpoint.ROUTES, server -> new StatusEndpoint(server.client())));
     }
 }

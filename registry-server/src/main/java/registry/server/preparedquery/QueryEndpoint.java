@@ -32,10 +32,7 @@ import registry.server.session.SessionTable;
 import registry.server.state.Keys;
 import registry.server.state.State;
 
-/**
- * The {@code /v1/query} endpoints, which manage and execute prepared queries. The behavior follows
- * Consul 1.9.8.
- */
+/** The {@code /v1/query} endpoints, which manage and execute prepared queries. The behavior follows Consul 1.9.8. */
 public record QueryEndpoint(Proposer proposer, ReplicatedLog consensus, String datacenter) {
 
     private static final String APPLY_TIMER = "prepared-query.apply";
@@ -50,44 +47,34 @@ public record QueryEndpoint(Proposer proposer, ReplicatedLog consensus, String d
     public static final ServerRoute<QueryEndpoint> LIST =
             ServerRoute.query("/v1/query", QueryEndpoint::list).with(RouteFlag.DISCOVERY);
 
-    public static final ServerRoute<QueryEndpoint> EXECUTE =
-            ServerRoute.query("/v1/query/*/execute", QueryEndpoint::execute, EXECUTION_PARAMS)
-                    .with(RouteFlag.DISCOVERY, RouteFlag.UNCACHEABLE)
-                    .with(new ExecuteOptions());
+    public static final ServerRoute<QueryEndpoint> EXECUTE = ServerRoute.query(
+                    "/v1/query/*/execute", QueryEndpoint::execute, EXECUTION_PARAMS)
+            .with(RouteFlag.DISCOVERY, RouteFlag.UNCACHEABLE)
+            .with(new ExecuteOptions());
+
+    /** The internal route that executes the {@link ServiceQuery} in the body on behalf of another datacenter. */
+    public static final ServerRoute<QueryEndpoint> EXECUTE_REMOTE = ServerRoute.query(
+                    "PreparedQuery.Run", QueryEndpoint::run, EXECUTION_PARAMS)
+            .with(RouteFlag.QUERY_BODY);
+
+    public static final List<ServerRoute<QueryEndpoint>> ROUTES = List.of(
+            CREATE,
+            LIST,
+            EXECUTE,
+            EXECUTE_REMOTE,
+            ServerRoute.write("PUT", "/v1/query/", QueryEndpoint::update).timedAs(APPLY_TIMER),
+            ServerRoute.write("DELETE", "/v1/query/", QueryEndpoint::delete).timedAs(APPLY_TIMER),
+            ServerRoute.query("/v1/query/", QueryEndpoint::get).with(RouteFlag.DISCOVERY),
+            ServerRoute.query("/v1/query/*/explain", QueryEndpoint::explain).with(RouteFlag.DISCOVERY));
 
     /**
-     * The internal route that executes the {@link ServiceQuery} in the body on behalf of another
-     * datacenter.
-     */
-    public static final ServerRoute<QueryEndpoint> EXECUTE_REMOTE =
-            ServerRoute.query("PreparedQuery.Run", QueryEndpoint::run, EXECUTION_PARAMS)
-                    .with(RouteFlag.QUERY_BODY);
-
-    public static final List<ServerRoute<QueryEndpoint>> ROUTES =
-            List.of(
-                    CREATE,
-                    LIST,
-                    EXECUTE,
-                    EXECUTE_REMOTE,
-                    ServerRoute.write("PUT", "/v1/query/", QueryEndpoint::update)
-                            .timedAs(APPLY_TIMER),
-                    ServerRoute.write("DELETE", "/v1/query/", QueryEndpoint::delete)
-                            .timedAs(APPLY_TIMER),
-                    ServerRoute.query("/v1/query/", QueryEndpoint::get).with(RouteFlag.DISCOVERY),
-                    ServerRoute.query("/v1/query/*/explain", QueryEndpoint::explain)
-                            .with(RouteFlag.DISCOVERY));
-
-    /**
-     * The options for executing a prepared query. If the query has a stored token, that token
-     * replaces the caller's.
+     * The options for executing a prepared query. If the query has a stored token, that token replaces the caller's.
      */
     private static final class ExecuteOptions implements ServerRoute.QueryOptions {
         @Override
         public Optional<String> tokenOverride(State state, ServerRequest request) {
             PreparedQuery query = QueryTable.resolve(state, request.name());
-            return query == null || query.token().isEmpty()
-                    ? Optional.empty()
-                    : Optional.of(query.token());
+            return query == null || query.token().isEmpty() ? Optional.empty() : Optional.of(query.token());
         }
     }
 
@@ -104,8 +91,7 @@ public record QueryEndpoint(Proposer proposer, ReplicatedLog consensus, String d
         }
         validate(query);
         String id = UUID.randomUUID().toString();
-        return ApiResponse.json(
-                request, Map.of("ID", proposer.propose(new QueryOp.Create(query.withId(id)))));
+        return ApiResponse.json(request, Map.of("ID", proposer.propose(new QueryOp.Create(query.withId(id)))));
     }
 
     ApiResponse update(State state, Authorizer caller, ServerRequest request) {
@@ -123,39 +109,36 @@ public record QueryEndpoint(Proposer proposer, ReplicatedLog consensus, String d
     }
 
     private static PreparedQuery query(ServerRequest request) {
-        return RequestBodyDecoder.readOptional(
-                request.body(), body -> body.record(PreparedQuery.class));
+        return RequestBodyDecoder.readOptional(request.body(), body -> body.record(PreparedQuery.class));
     }
 
     /**
      * Checks that the caller may create, change or delete a query.
      *
-     * <p>An unnamed query that is not a template belongs to a session. Consul requires no
-     * permission for such a query. This implementation requires either {@code session:write} on the
-     * session's node or {@code query:write}, so that an anonymous client cannot fill the store with
-     * queries. The application that owns the session already has {@code session:write}.
+     * <p>An unnamed query that is not a template belongs to a session. Consul requires no permission for such a query.
+     * This implementation requires either {@code session:write} on the session's node or {@code query:write}, so that
+     * an anonymous client cannot fill the store with queries. The application that owns the session already has
+     * {@code session:write}.
      *
      * @param requestedName the query name or ID from the request, for use in the error message
      */
-    private static void requireWrite(
-            State state, Authorizer caller, PreparedQuery query, String requestedName) {
+    private static void requireWrite(State state, Authorizer caller, PreparedQuery query, String requestedName) {
         Permission permission = Permission.write(Resource.QUERY, query.name());
         SessionRow session = state.get(SessionTable.SESSIONS, query.session());
         if (query.isTemplate()) {
             caller.requirePrefix(permission, requestedName);
         } else if (query.name().isEmpty() && session != null) {
             String node = CatalogTable.storedNodeName(state, session.session().node());
-            caller.requireEither(
-                    Permission.write(Resource.SESSION, node), permission, requestedName);
+            caller.requireEither(Permission.write(Resource.SESSION, node), permission, requestedName);
         } else {
             caller.require(permission, requestedName);
         }
     }
 
     /**
-     * Returns the query ID from the request path, after checking that the query exists and that the
-     * caller may change it. The state machine repeats the existence check. The check here ensures
-     * that an unknown ID is reported before any validation error.
+     * Returns the query ID from the request path, after checking that the query exists and that the caller may change
+     * it. The state machine repeats the existence check. The check here ensures that an unknown ID is reported before
+     * any validation error.
      */
     private static String authorizedQueryId(State state, Authorizer caller, ServerRequest request) {
         String id = Keys.fold(request.name());
@@ -172,10 +155,9 @@ public record QueryEndpoint(Proposer proposer, ReplicatedLog consensus, String d
             throw ApiException.rejected(INVALID + "Must be bound to a session");
         }
         if (query.token().equals(HIDDEN)) {
-            throw ApiException.rejected(
-                    INVALID
-                            + "Bad Token '%s', it looks like a query definition with a redacted token was submitted"
-                                    .formatted(HIDDEN));
+            throw ApiException.rejected(INVALID
+                    + "Bad Token '%s', it looks like a query definition with a redacted token was submitted"
+                            .formatted(HIDDEN));
         }
         if (query.service().service().isEmpty()) {
             throw ApiException.rejected(INVALID + "Must provide a Service name to query");
@@ -199,13 +181,10 @@ public record QueryEndpoint(Proposer proposer, ReplicatedLog consensus, String d
             ttl = GoDuration.parse(text);
         } catch (IllegalArgumentException e) {
             throw ApiException.rejected(
-                    INVALID
-                            + "Bad DNS TTL '%s': time: invalid duration \"%s\""
-                                    .formatted(text, text));
+                    INVALID + "Bad DNS TTL '%s': time: invalid duration \"%s\"".formatted(text, text));
         }
         if (ttl.isNegative()) {
-            throw ApiException.rejected(
-                    INVALID + "DNS TTL '%d', must be >=0".formatted(ttl.toNanos()));
+            throw ApiException.rejected(INVALID + "DNS TTL '%d', must be >=0".formatted(ttl.toNanos()));
         }
     }
 
@@ -213,36 +192,32 @@ public record QueryEndpoint(Proposer proposer, ReplicatedLog consensus, String d
     public ReadPlan list(ServerRequest request) {
         return ReadPlan.of(
                 QueryTable.QUERIES.name(),
-                (state, caller) ->
-                        state.table(QueryTable.QUERIES).rows().values().stream()
-                                .filter(query -> isListed(caller, query))
-                                .map(query -> redacted(caller, query, query.id()))
-                                .toList());
+                (state, caller) -> state.table(QueryTable.QUERIES).rows().values().stream()
+                        .filter(query -> isListed(caller, query))
+                        .map(query -> redacted(caller, query, query.id()))
+                        .toList());
     }
 
     /**
-     * Returns whether the caller may see a query in the list. As in Consul, a caller with {@code
-     * acl:write} sees all queries.
+     * Returns whether the caller may see a query in the list. As in Consul, a caller with {@code acl:write} sees all
+     * queries.
      */
     private static boolean isListed(Authorizer caller, PreparedQuery query) {
         return (query.name().isEmpty() && !query.isTemplate())
                 ? caller.allows(MANAGE)
-                : caller.allows(Permission.read(Resource.QUERY, query.name()))
-                        || caller.allows(MANAGE);
+                : caller.allows(Permission.read(Resource.QUERY, query.name())) || caller.allows(MANAGE);
     }
 
     /**
-     * Returns the query, with its token redacted unless the caller has {@code acl:write}. For a
-     * named query or a template, first checks that the caller may read it.
+     * Returns the query, with its token redacted unless the caller has {@code acl:write}. For a named query or a
+     * template, first checks that the caller may read it.
      *
-     * @param requestedName the query name or ID from the request. A permission error contains only
-     *     this identifier, so it does not reveal a name that the caller does not already know.
+     * @param requestedName the query name or ID from the request. A permission error contains only this identifier, so
+     *     it does not reveal a name that the caller does not already know.
      */
-    private static PreparedQuery redacted(
-            Authorizer caller, PreparedQuery query, String requestedName) {
+    private static PreparedQuery redacted(Authorizer caller, PreparedQuery query, String requestedName) {
         if (!query.name().isEmpty() || query.isTemplate()) {
-            caller.requireEither(
-                    Permission.read(Resource.QUERY, query.name()), MANAGE, requestedName);
+            caller.requireEither(Permission.read(Resource.QUERY, query.name()), MANAGE, requestedName);
         }
         return query.token().isEmpty() || caller.allows(MANAGE) ? query : query.withToken(HIDDEN);
     }
@@ -253,14 +228,12 @@ public record QueryEndpoint(Proposer proposer, ReplicatedLog consensus, String d
         Keys.requireUuid(id, "failed prepared query lookup");
         return ReadPlan.of(
                 QueryTable.QUERIES.name(),
-                (state, caller) ->
-                        List.of(redacted(caller, requireFound(QueryTable.get(state, id)), id)));
+                (state, caller) -> List.of(redacted(caller, requireFound(QueryTable.get(state, id)), id)));
     }
 
     /**
-     * Serves {@code /v1/query/ID-OR-NAME/execute}. The response lists the matching instances, which
-     * are shuffled for each request. Instances on the {@code near} node come first. This endpoint
-     * does not support blocking queries.
+     * Serves {@code /v1/query/ID-OR-NAME/execute}. The response lists the matching instances, which are shuffled for
+     * each request. Instances on the {@code near} node come first. This endpoint does not support blocking queries.
      */
     public ReadPlan execute(ServerRequest request) {
         Meta meta = Meta.of(request, consensus);
@@ -271,24 +244,19 @@ public record QueryEndpoint(Proposer proposer, ReplicatedLog consensus, String d
     }
 
     private Executed executeQuery(
-            ServiceQuery query,
-            PreparedQuery.Dns dns,
-            ServerRequest request,
-            State state,
-            Meta meta) {
+            ServiceQuery query, PreparedQuery.Dns dns, ServerRequest request, State state, Meta meta) {
         List<ServiceEntry> found = QueryExecutor.run(state, query, request);
         return new Executed(query.service(), found, dns, datacenter, 0, meta);
     }
 
     /**
-     * Serves {@link #EXECUTE_REMOTE}. Executes the service query in the request body against this
-     * datacenter's catalog. The response lists the matching instances.
+     * Serves {@link #EXECUTE_REMOTE}. Executes the service query in the request body against this datacenter's catalog.
+     * The response lists the matching instances.
      */
     public ReadPlan run(ServerRequest request) {
         ServiceQuery query = RequestBodyDecoder.readInternal(request.body(), ServiceQuery.class);
         Meta meta = Meta.of(request, consensus);
-        return nonBlocking((state, caller) ->
-                executeQuery(query, PreparedQuery.Dns.NONE, request, state, meta));
+        return nonBlocking((state, caller) -> executeQuery(query, PreparedQuery.Dns.NONE, request, state, meta));
     }
 
     private record Executed(
@@ -299,42 +267,34 @@ public record QueryEndpoint(Proposer proposer, ReplicatedLog consensus, String d
             int failovers,
             @JsonUnwrapped Meta meta) {}
 
-    private record Explained(PreparedQuery query, @JsonUnwrapped Meta meta) {}
+    private record Explained(
+            PreparedQuery query, @JsonUnwrapped Meta meta) {}
 
     /** The query metadata that Consul includes in the response body. */
     private record Meta(
-            int index,
-            long lastContact,
-            boolean knownLeader,
-            String consistencyLevel,
-            boolean notModified) {
+            int index, long lastContact, boolean knownLeader, String consistencyLevel, boolean notModified) {
         static Meta of(ServerRequest request, ReplicatedLog consensus) {
-            String consistency =
-                    switch (request.consistency()) {
-                        case DEFAULT -> "leader";
-                        case CONSISTENT -> "consistent";
-                        case STALE -> "stale";
-                    };
+            String consistency = switch (request.consistency()) {
+                case DEFAULT -> "leader";
+                case CONSISTENT -> "consistent";
+                case STALE -> "stale";
+            };
             boolean isStale = request.consistency() == Consistency.STALE;
-            long ageNanos =
-                    isStale ? TimeUnit.MILLISECONDS.toNanos(consensus.lastContactMillis()) : 0;
+            long ageNanos = isStale ? TimeUnit.MILLISECONDS.toNanos(consensus.lastContactMillis()) : 0;
             boolean knownLeader = !isStale || consensus.leaderId().isPresent();
             return new Meta(0, ageNanos, knownLeader, consistency, false);
         }
     }
 
     /**
-     * Serves {@code /v1/query/ID-OR-NAME/explain}. The response contains the definition of the
-     * query that the ID or name resolves to, with any template variables filled in.
+     * Serves {@code /v1/query/ID-OR-NAME/explain}. The response contains the definition of the query that the ID or
+     * name resolves to, with any template variables filled in.
      */
     public ReadPlan explain(ServerRequest request) {
         Meta meta = Meta.of(request, consensus);
         return nonBlocking((state, caller) -> {
             PreparedQuery query =
-                    redacted(
-                            caller,
-                            requireFound(QueryTable.resolve(state, request.name())),
-                            request.name());
+                    redacted(caller, requireFound(QueryTable.resolve(state, request.name())), request.name());
             return new Explained(query, meta);
         });
     }

@@ -26,13 +26,12 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
 /**
- * A server client that executes a prepared query in other datacenters, one at a time, when the
- * local datacenter has no matching instance. The other datacenters receive the query's stored
- * token, or the caller's if the query has none.
+ * A server client that executes a prepared query in other datacenters, one at a time, when the local datacenter has no
+ * matching instance. The other datacenters receive the query's stored token, or the caller's if the query has none.
  *
  * @param serverClient the client for the local server, which receives every request first
- * @param queries looks up a query by ID or name in this process, so that no response has to carry
- *     its token. Returns null if there is no such query.
+ * @param queries looks up a query by ID or name in this process, so that no response has to carry its token. Returns
+ *     null if there is no such query.
  * @param names supplies the names of the other datacenters, nearest first
  * @param servers returns the client for a datacenter
  */
@@ -59,12 +58,11 @@ public record QueryFailover(
         if (response.content() != null) {
             return true; // Only large responses are streamed.
         }
-        try (JsonParser firstInstance =
-                new FilteringParserDelegate(
-                        Json.mapper().createParser(response.body()),
-                        new JsonPointerBasedFilter("/Nodes/0"),
-                        TokenFilter.Inclusion.ONLY_INCLUDE_ALL,
-                        false)) {
+        try (JsonParser firstInstance = new FilteringParserDelegate(
+                Json.mapper().createParser(response.body()),
+                new JsonPointerBasedFilter("/Nodes/0"),
+                TokenFilter.Inclusion.ONLY_INCLUDE_ALL,
+                false)) {
             return firstInstance.nextToken() != null;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -72,12 +70,11 @@ public record QueryFailover(
     }
 
     /**
-     * Returns the datacenters to try, in order: the nearest ones, up to {@code NearestN}, followed
-     * by those listed explicitly.
+     * Returns the datacenters to try, in order: the nearest ones, up to {@code NearestN}, followed by those listed
+     * explicitly.
      */
     private static Set<String> targets(Failover failover, List<String> known) {
-        Set<String> targets =
-                new LinkedHashSet<>(known.subList(0, Math.min(failover.nearestN(), known.size())));
+        Set<String> targets = new LinkedHashSet<>(known.subList(0, Math.min(failover.nearestN(), known.size())));
         if (failover.datacenters() != null) {
             targets.addAll(failover.datacenters());
         }
@@ -88,18 +85,16 @@ public record QueryFailover(
     }
 
     /**
-     * Executes the query in each target datacenter until one returns an instance. As in Consul, a
-     * datacenter that cannot be queried is skipped.
+     * Executes the query in each target datacenter until one returns an instance. As in Consul, a datacenter that
+     * cannot be queried is skipped.
      */
-    private ApiResponse failOver(
-            ServerRequest request, PreparedQuery query, ApiResponse localResponse)
+    private ApiResponse failOver(ServerRequest request, PreparedQuery query, ApiResponse localResponse)
             throws InterruptedException {
         var result = (ObjectNode) DecodingMemory.tree(localResponse.body());
         JsonNode dns = result.path("DNS");
-        ServerRequest remoteRequest =
-                request.derive(QueryEndpoint.EXECUTE_REMOTE, "", request.params())
-                        .withBody(Json.write(query.service()))
-                        .withToken(query.token().isEmpty() ? request.token() : query.token());
+        ServerRequest remoteRequest = request.derive(QueryEndpoint.EXECUTE_REMOTE, "", request.params())
+                .withBody(Json.write(query.service()))
+                .withToken(query.token().isEmpty() ? request.token() : query.token());
         List<String> known = names.get();
         Set<String> targets = targets(query.service().failover(), known);
         // Unknown datacenters are skipped and do not count as failovers.
@@ -108,10 +103,8 @@ public record QueryFailover(
         for (String datacenter : targets) {
             failovers++;
             try {
-                result =
-                        (ObjectNode)
-                                DecodingMemory.tree(
-                                        servers.apply(datacenter).call(remoteRequest).body());
+                result = (ObjectNode) DecodingMemory.tree(
+                        servers.apply(datacenter).call(remoteRequest).body());
             } catch (ApiException e) {
                 log.debug(
                         "failed to execute prepared query in another datacenter: datacenter={} error=\"{}\"",

@@ -19,11 +19,8 @@ public final class QueryFeature implements Feature {
         // checks whether the caller may read a query's definition. Queries count as application
         // data for the memory limits, because any application with session:write can create
         // unnamed queries.
-        return List.of(
-                TableSpec.filtered(
-                        QueryTable.QUERIES,
-                        (_, _) -> true,
-                        MemoryAccounting.applicationData(QueryFeature::estimateBytes)));
+        return List.of(TableSpec.filtered(
+                QueryTable.QUERIES, (_, _) -> true, MemoryAccounting.applicationData(QueryFeature::estimateBytes)));
     }
 
     @Override
@@ -36,14 +33,12 @@ public final class QueryFeature implements Feature {
 
     @Override
     public List<EndpointSpec<?>> endpoints() {
-        return List.of(
-                new EndpointSpec<>(
-                        QueryEndpoint.ROUTES,
-                        server ->
-                                new QueryEndpoint(
-                                        server.requestProposer(),
-                                        server.consensus(),
-                                        server.config().datacenter())));
+        return List.of(new EndpointSpec<>(
+                QueryEndpoint.ROUTES,
+                server -> new QueryEndpoint(
+                        server.requestProposer(),
+                        server.consensus(),
+                        server.config().datacenter())));
     }
 
     private static long estimateBytes(PreparedQuery query) {

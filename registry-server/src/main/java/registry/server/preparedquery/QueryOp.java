@@ -11,8 +11,8 @@ import registry.server.state.Tx;
 /** A command that changes a prepared query and returns its ID. */
 public sealed interface QueryOp extends Op<String> {
     /**
-     * A command that adds a query. It is idempotent: if a query with the same ID already exists,
-     * the command changes nothing.
+     * A command that adds a query. It is idempotent: if a query with the same ID already exists, the command changes
+     * nothing.
      */
     record Create(PreparedQuery query) implements QueryOp {
         @Override
@@ -56,22 +56,20 @@ public sealed interface QueryOp extends Op<String> {
     }
 
     /**
-     * Rejects a query whose name equals the name of another query or the ID of any stored query.
-     * Queries are looked up by name or ID, so the lookup would be ambiguous. Also rejects a second
-     * template with an empty name, because such a template matches every name.
+     * Rejects a query whose name equals the name of another query or the ID of any stored query. Queries are looked up
+     * by name or ID, so the lookup would be ambiguous. Also rejects a second template with an empty name, because such
+     * a template matches every name.
      */
     private static void rejectAlias(Tx tx, PreparedQuery query) {
         String name = Keys.fold(query.name());
         if (name.isEmpty()) {
-            if (query.isTemplate()
-                    && isUsedByOtherQuery(tx, QueryTable.BY_PREFIX, name, query.id())) {
+            if (query.isTemplate() && isUsedByOtherQuery(tx, QueryTable.BY_PREFIX, name, query.id())) {
                 throw ApiException.rejected("a query template with an empty name already exists");
             }
             return;
         }
         if (isUsedByOtherQuery(tx, QueryTable.BY_NAME, name, query.id())) {
-            throw ApiException.rejected(
-                    "name '" + query.name() + "' aliases an existing query name");
+            throw ApiException.rejected("name '" + query.name() + "' aliases an existing query name");
         }
         if (QueryTable.get(tx, name) != null) {
             throw ApiException.rejected("name '" + query.name() + "' aliases an existing query ID");

@@ -11,43 +11,29 @@ import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
-/**
- * The table of prepared queries, with methods that look up a query by ID, name or template prefix.
- */
+/** The table of prepared queries, with methods that look up a query by ID, name or template prefix. */
 @Deterministic
 public final class QueryTable {
 
-    /**
-     * The maximum length of a name that can match a template. This limit bounds the size of the
-     * rendered query.
-     */
+    /** The maximum length of a name that can match a template. This limit bounds the size of the rendered query. */
     private static final int MAX_NAME_LENGTH = 255;
 
     static final TableDef.SecondaryIndex<PreparedQuery> BY_NAME =
-            new TableDef.SecondaryIndex<>(
-                    query -> query.name().isEmpty() ? null : Keys.fold(query.name()));
+            new TableDef.SecondaryIndex<>(query -> query.name().isEmpty() ? null : Keys.fold(query.name()));
 
     /** The index of templates by their lowercase prefix, which may be empty. */
     static final TableDef.SecondaryIndex<PreparedQuery> BY_PREFIX =
-            new TableDef.SecondaryIndex<>(
-                    query -> query.isTemplate() ? Keys.fold(query.name()) : null);
+            new TableDef.SecondaryIndex<>(query -> query.isTemplate() ? Keys.fold(query.name()) : null);
 
     static final TableDef.SecondaryIndex<PreparedQuery> BY_SESSION =
-            new TableDef.SecondaryIndex<>(
-                    query -> query.session().isEmpty() ? null : query.session());
+            new TableDef.SecondaryIndex<>(query -> query.session().isEmpty() ? null : query.session());
 
-    public static final TableDef<PreparedQuery> QUERIES =
-            TableDef.of(
-                            "prepared-queries",
-                            PreparedQuery.class,
-                            PreparedQuery::id,
-                            List.of(BY_NAME, BY_PREFIX, BY_SESSION))
-                    .ownedBy(query ->
-                            Keys.join(query.name(), query.isTemplate() ? "*" : query.session()))
-                    .restoredBy(
-                            (query, current, offset) ->
-                                    query.withIndexes(query.createIndex(), offset.index()),
-                            "prepared-queries");
+    public static final TableDef<PreparedQuery> QUERIES = TableDef.of(
+                    "prepared-queries", PreparedQuery.class, PreparedQuery::id, List.of(BY_NAME, BY_PREFIX, BY_SESSION))
+            .ownedBy(query -> Keys.join(query.name(), query.isTemplate() ? "*" : query.session()))
+            .restoredBy(
+                    (query, current, offset) -> query.withIndexes(query.createIndex(), offset.index()),
+                    "prepared-queries");
 
     private QueryTable() {}
 
@@ -56,8 +42,8 @@ public final class QueryTable {
     }
 
     /**
-     * Looks up a query by ID, then by name, and finally by the longest template prefix that
-     * matches. A template is rendered before it is returned. Returns null if nothing matches.
+     * Looks up a query by ID, then by name, and finally by the longest template prefix that matches. A template is
+     * rendered before it is returned. Returns null if nothing matches.
      *
      * @throws ApiException if {@code idOrName} is the ID of a template
      */
@@ -65,8 +51,7 @@ public final class QueryTable {
         String name = Keys.fold(idOrName);
         PreparedQuery byId = get(state, name);
         if (byId != null && byId.isTemplate()) {
-            throw ApiException.rejected(
-                    "prepared query templates can only be resolved up by name, not by ID");
+            throw ApiException.rejected("prepared query templates can only be resolved up by name, not by ID");
         }
         PreparedQuery found = byId == null ? first(state, BY_NAME, name) : byId;
         if (found == null && name.length() <= MAX_NAME_LENGTH) {
@@ -81,7 +66,9 @@ public final class QueryTable {
 
     private static @Nullable PreparedQuery first(
             State state, TableDef.SecondaryIndex<PreparedQuery> index, String name) {
-        return state.table(QUERIES).group(index, name).values().stream().findFirst().orElse(null);
+        return state.table(QUERIES).group(index, name).values().stream()
+                .findFirst()
+                .orElse(null);
     }
 
     static PreparedQuery required(StateView state, String id) {
@@ -93,8 +80,7 @@ public final class QueryTable {
     }
 
     public static void deleteForSession(Tx tx, String session) {
-        List.copyOf(tx.table(QUERIES).group(BY_SESSION, session).keySet())
-                .forEach(id -> remove(tx, id));
+        List.copyOf(tx.table(QUERIES).group(BY_SESSION, session).keySet()).forEach(id -> remove(tx, id));
     }
 
     static void remove(Tx tx, String id) {

@@ -20,9 +20,8 @@ import registry.common.filter.BoundedRegex;
 import registry.server.state.Deterministic;
 
 /**
- * A compiled prepared query template. Rendering fills in the template's variables from the query
- * name in the request. To bound the cost, rendering takes linear time, and a template may contain
- * at most {@link #MAX_VARIABLES} variables.
+ * A compiled prepared query template. Rendering fills in the template's variables from the query name in the request.
+ * To bound the cost, rendering takes linear time, and a template may contain at most {@link #MAX_VARIABLES} variables.
  */
 @Deterministic
 record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
@@ -32,8 +31,7 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
     /**
      * Validates and compiles a template.
      *
-     * @throws ApiException if the template is invalid or has more than {@code MAX_VARIABLES}
-     *     variables
+     * @throws ApiException if the template is invalid or has more than {@code MAX_VARIABLES} variables
      */
     static QueryTemplate compile(PreparedQuery query) {
         String type = query.template().type();
@@ -42,23 +40,17 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
         }
         var emptyValues = new TemplateInterpolator("", "", "", List.of());
         var variableCount = new AtomicLong();
-        walk(
-                "",
-                json(query),
-                (path, text) -> {
-                    variableCount.addAndGet(TemplateInterpolator.count(text));
-                    try {
-                        return emptyValues.interpolate(text);
-                    } catch (IllegalArgumentException e) {
-                        throw ApiException.rejected(
-                                ERROR_PREFIX
-                                        + "Bad format '%s' in Service%s: %s"
-                                                .formatted(text, path, e.getMessage()));
-                    }
-                });
+        walk("", json(query), (path, text) -> {
+            variableCount.addAndGet(TemplateInterpolator.count(text));
+            try {
+                return emptyValues.interpolate(text);
+            } catch (IllegalArgumentException e) {
+                throw ApiException.rejected(
+                        ERROR_PREFIX + "Bad format '%s' in Service%s: %s".formatted(text, path, e.getMessage()));
+            }
+        });
         if (variableCount.get() > MAX_VARIABLES) {
-            throw ApiException.rejected(
-                    ERROR_PREFIX + "more than " + MAX_VARIABLES + " template variables");
+            throw ApiException.rejected(ERROR_PREFIX + "more than " + MAX_VARIABLES + " template variables");
         }
         return new QueryTemplate(query, regex(query.template().regexp()));
     }
@@ -70,25 +62,16 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
         try {
             return BoundedRegex.compile(regexp);
         } catch (PatternSyntaxException e) {
-            throw ApiException.rejected(
-                    ERROR_PREFIX
-                            + "Bad Regexp: error parsing regexp: %s: `%s`"
-                                    .formatted(e.getDescription(), e.getPattern()));
+            throw ApiException.rejected(ERROR_PREFIX
+                    + "Bad Regexp: error parsing regexp: %s: `%s`".formatted(e.getDescription(), e.getPattern()));
         }
     }
 
-    /**
-     * Renders the template for {@code name}. The name must start with the template's name, ignoring
-     * case.
-     */
+    /** Renders the template for {@code name}. The name must start with the template's name, ignoring case. */
     PreparedQuery render(String name) {
         String prefix = query.name();
-        var values =
-                new TemplateInterpolator(
-                        name,
-                        prefix,
-                        name.substring(Math.min(prefix.length(), name.length())),
-                        groups(name));
+        var values = new TemplateInterpolator(
+                name, prefix, name.substring(Math.min(prefix.length(), name.length())), groups(name));
         JsonNode filled = walk("", json(query), (path, text) -> values.interpolate(text));
         if (query.template().removeEmptyTags()) {
             for (var tags = filled.path("Tags").elements(); tags.hasNext(); ) {
@@ -113,13 +96,8 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
     private static JsonNode walk(String path, JsonNode value, BinaryOperator<String> visitor) {
         switch (value) {
             case ObjectNode object ->
-                    object.properties()
-                            .forEach(field ->
-                                    field.setValue(
-                                            walk(
-                                                    path + "." + field.getKey(),
-                                                    field.getValue(),
-                                                    visitor)));
+                object.properties()
+                        .forEach(field -> field.setValue(walk(path + "." + field.getKey(), field.getValue(), visitor)));
             case ArrayNode list -> {
                 for (int i = 0; i < list.size(); i++) {
                     list.set(i, walk(path + "[" + i + "]", list.get(i), visitor));

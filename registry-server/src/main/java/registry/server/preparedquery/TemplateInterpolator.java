@@ -7,10 +7,10 @@ import java.util.regex.Pattern;
 import registry.server.state.Deterministic;
 
 /**
- * The values of the variables in a template. A variable is written as <code>${NAME}</code>, where
- * NAME is {@code name.full}, {@code name.prefix}, {@code name.suffix}, {@code match(N)} or {@code
- * agent.segment}. To get the literal text <code>${NAME}</code>, write <code>$${NAME}</code>. The
- * rest of Consul's HIL language, such as arithmetic, is not supported.
+ * The values of the variables in a template. A variable is written as <code>${NAME}</code>, where NAME is
+ * {@code name.full}, {@code name.prefix}, {@code name.suffix}, {@code match(N)} or {@code agent.segment}. To get the
+ * literal text <code>${NAME}</code>, write <code>$${NAME}</code>. The rest of Consul's HIL language, such as
+ * arithmetic, is not supported.
  *
  * @param groups the capture groups of the template's regular expression; group 0 is the whole match
  */
@@ -53,10 +53,10 @@ record TemplateInterpolator(String full, String prefix, String suffix, List<Stri
             // Network segments are not supported, so this is always the unnamed default segment.
             case "agent.segment" -> "";
             default ->
-                    throw new IllegalArgumentException(
-                            ("unknown variable \"%s\", expected name.full, name.prefix, name.suffix,"
-                                            + " match(N) or agent.segment")
-                                    .formatted(variable));
+                throw new IllegalArgumentException(
+                        ("unknown variable \"%s\", expected name.full, name.prefix, name.suffix,"
+                                        + " match(N) or agent.segment")
+                                .formatted(variable));
         };
     }
 }

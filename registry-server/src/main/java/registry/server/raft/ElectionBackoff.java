@@ -3,14 +3,13 @@ package registry.server.raft;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 
 /**
- * Exponential backoff for the election timeout on overloaded hosts. Failed elections, late timers
- * and frequent leader changes suggest that the servers are slow rather than down. With a fixed
- * timeout, their elections could interrupt each other indefinitely.
+ * Exponential backoff for the election timeout on overloaded hosts. Failed elections, late timers and frequent leader
+ * changes suggest that the servers are slow rather than down. With a fixed timeout, their elections could interrupt
+ * each other indefinitely.
  *
- * <p>The timeout is multiplied by a factor that does not raise it beyond eight seconds. The factor
- * doubles after a failed election, and when a term starts within 30 seconds of the previous one. A
- * timer that fires more than 200 ms late raises the factor to at least 2. The factor is halved
- * after every five seconds without any of these events.
+ * <p>The timeout is multiplied by a factor that does not raise it beyond eight seconds. The factor doubles after a
+ * failed election, and when a term starts within 30 seconds of the previous one. A timer that fires more than 200 ms
+ * late raises the factor to at least 2. The factor is halved after every five seconds without any of these events.
  *
  * <p>All timestamps are {@link System#nanoTime} values. This class is thread-safe.
  */
@@ -23,8 +22,8 @@ final class ElectionBackoff {
     private static final long DECAY_INTERVAL_NANOS = 5_000_000_000L;
 
     /**
-     * The window for detecting repeated elections. If two terms start within this time, the leader
-     * was probably slow rather than down.
+     * The window for detecting repeated elections. If two terms start within this time, the leader was probably slow
+     * rather than down.
      */
     private static final long REPEATED_ELECTION_WINDOW_NANOS = 30_000_000_000L;
 

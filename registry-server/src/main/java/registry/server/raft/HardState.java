@@ -12,10 +12,9 @@ import registry.common.util.ByteArrays;
 import registry.server.storage.NodeStore;
 
 /**
- * The current term and vote of this server, which are synced to disk before any other server learns
- * of them. They are stored as one row in the {@code meta} column family: the term (8 bytes),
- * followed by the candidate that received the vote, if any. JRaft holds its node lock while it
- * writes them.
+ * The current term and vote of this server, which are synced to disk before any other server learns of them. They are
+ * stored as one row in the {@code meta} column family: the term (8 bytes), followed by the candidate that received the
+ * vote, if any. JRaft holds its node lock while it writes them.
  */
 final class HardState implements RaftMetaStorage {
     private static final Logger log = LoggerFactory.getLogger(HardState.class);
@@ -42,10 +41,7 @@ final class HardState implements RaftMetaStorage {
         PeerId peer = new PeerId();
         if (!name.isEmpty() && !peer.parse(name)) {
             throw new IllegalStateException(
-                    "failed to parse the stored Raft vote: invalid candidate ID \""
-                            + name
-                            + "\" in term "
-                            + term);
+                    "failed to parse the stored Raft vote: invalid candidate ID \"" + name + "\" in term " + term);
         }
         vote = peer;
     }
@@ -79,10 +75,7 @@ final class HardState implements RaftMetaStorage {
         return term;
     }
 
-    /**
-     * Returns the time since the current term started, or since this server started if that was
-     * later.
-     */
+    /** Returns the time since the current term started, or since this server started if that was later. */
     long millisInTerm() {
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - termStartNanos);
     }
@@ -99,8 +92,7 @@ final class HardState implements RaftMetaStorage {
 
     @Override
     public boolean setTermAndVotedFor(long newTerm, PeerId peer) {
-        byte[] name =
-                peer.isEmpty() ? new byte[0] : peer.toString().getBytes(StandardCharsets.UTF_8);
+        byte[] name = peer.isEmpty() ? new byte[0] : peer.toString().getBytes(StandardCharsets.UTF_8);
         store.put(NodeStore.META, KEY, ByteArrays.of(newTerm, name), true);
         // When JRaft votes for another server, it stores the new term and the vote in separate
         // calls. If a single call sets both a new term and a vote, this server has therefore

@@ -40,8 +40,8 @@ import registry.rpc.transport.Transport;
 import registry.server.config.ServerConfig;
 
 /**
- * A Raft server implemented with SOFAJRaft on top of the node's database. Peers are identified by
- * Raft ID; see {@link RaftStorage}.
+ * A Raft server implemented with SOFAJRaft on top of the node's database. Peers are identified by Raft ID; see
+ * {@link RaftStorage}.
  *
  * <p>A command is processed as follows:
  *
@@ -49,8 +49,7 @@ import registry.server.config.ServerConfig;
  *   <li>{@link #propose} checks the queue limits and passes the command to JRaft.
  *   <li>JRaft's proposal thread assigns the index and term.
  *   <li>JRaft's log thread writes all queued commands in one batch with one fsync.
- *   <li>Once a quorum has the command, JRaft's state machine thread applies it and completes the
- *       future.
+ *   <li>Once a quorum has the command, JRaft's state machine thread applies it and completes the future.
  * </ol>
  */
 public final class JraftNode implements AutoCloseable {
@@ -84,16 +83,15 @@ public final class JraftNode implements AutoCloseable {
     private final PeerId self;
     private final RaftNode node;
     private final RaftMembers members;
-    private final ExecutorService snapshotThread =
-            Executors.newSingleThreadExecutor(
-                    Thread.ofPlatform().daemon().name("raft-snapshot").factory());
+    private final ExecutorService snapshotThread = Executors.newSingleThreadExecutor(
+            Thread.ofPlatform().daemon().name("raft-snapshot").factory());
     private final StateAge stateAge = new StateAge(this::readIndex);
     private final AtomicInteger pendingCommands = new AtomicInteger();
     private final AtomicLong pendingBytes = new AtomicLong();
 
     /**
-     * The remaining byte budget for large commands in the log queue. Heartbeats share connections
-     * with log entries, so a long queue could delay the heartbeats and cause an election.
+     * The remaining byte budget for large commands in the log queue. Heartbeats share connections with log entries, so
+     * a long queue could delay the heartbeats and cause an election.
      */
     private final Semaphore largeCommandPermits = new Semaphore(MAX_PENDING_LARGE_BYTES, true);
 
@@ -108,8 +106,8 @@ public final class JraftNode implements AutoCloseable {
      * @param onFatalError stops the process after an unrecoverable error
      * @param transport the transport on which this constructor registers the Raft protocol
      * @param addresses returns the current address of a server by Raft ID, or null if it is unknown
-     * @param mayVote whether this server may vote and campaign; must not block. A sole voter
-     *     becomes the leader in any case.
+     * @param mayVote whether this server may vote and campaign; must not block. A sole voter becomes the leader in any
+     *     case.
      * @throws IOException if JRaft fails to start
      */
     public JraftNode(
@@ -126,41 +124,37 @@ public final class JraftNode implements AutoCloseable {
         this.storage = storage;
         this.self = new PeerId(storage.raftId(), NO_PORT);
         this.node = new RaftNode(JraftOptions.GROUP, self, this::hasAppliedEarlierTerms);
-        var connections =
-                new RaftConnections(
-                        storage.raftId(),
-                        stateMachine.supportedFeatureLevel(),
-                        transport,
-                        addresses,
-                        request -> filterRequest(request, mayVote, onFatalError),
-                        node::isStalled,
-                        stateAge::refresh);
+        var connections = new RaftConnections(
+                storage.raftId(),
+                stateMachine.supportedFeatureLevel(),
+                transport,
+                addresses,
+                request -> filterRequest(request, mayVote, onFatalError),
+                node::isStalled,
+                stateAge::refresh);
         this.services = new JraftServices(storage, connections);
         storage.initialVoters().forEach(voter -> initialVoters.add(new PeerId(voter, NO_PORT)));
         connections.connectOnly(Set.copyOf(storage.initialVoters()));
         this.raftLog = storage.log();
         this.snapshots = storage.snapshots();
         this.members = new RaftMembers(config, node, self, services, listener);
-        this.snapshotPolicy =
-                new SnapshotPolicy(config.options().raftSnapshotBytes(), this::requestSnapshot);
-        this.fsm =
-                new JraftStateMachine(
-                        stateMachine,
-                        snapshotThread,
-                        snapshotPolicy,
-                        () -> node.listPeers().size(),
-                        onFatalError,
-                        listener);
-        storage.hardState().onTerm(() -> RaftTimers.onTermStarted(node.getNodeId().toString()));
+        this.snapshotPolicy = new SnapshotPolicy(config.options().raftSnapshotBytes(), this::requestSnapshot);
+        this.fsm = new JraftStateMachine(
+                stateMachine,
+                snapshotThread,
+                snapshotPolicy,
+                () -> node.listPeers().size(),
+                onFatalError,
+                listener);
+        storage.hardState()
+                .onTerm(() -> RaftTimers.onTermStarted(node.getNodeId().toString()));
         storage.hardState().onElection(listener::electionStarted);
         NodeManager.getInstance().addAddress(self.getEndpoint());
         String name = node.getNodeId().toString();
-        RaftTimers.register(
-                name, config.options().electionTimeoutMillis(), members::shouldCheckQuorum);
+        RaftTimers.register(name, config.options().electionTimeoutMillis(), members::shouldCheckQuorum);
         if (!node.init(JraftOptions.of(name, config, services, initialVoters, fsm))) {
             close();
-            throw new IOException(
-                    "failed to start Raft; see the preceding log messages for the cause");
+            throw new IOException("failed to start Raft; see the preceding log messages for the cause");
         }
         services.connections().setRaftRunning(true);
         log.debug(
@@ -188,8 +182,8 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Stops the server if a leader's request conflicts with an applied command. JRaft would only
-     * log the conflict, and the server would continue with a state that differs from the leader's.
+     * Stops the server if a leader's request conflicts with an applied command. JRaft would only log the conflict, and
+     * the server would continue with a state that differs from the leader's.
      *
      * @return whether the request is free of conflicts
      */
@@ -197,52 +191,47 @@ public final class JraftNode implements AutoCloseable {
         // Read the term last, so that it is at least the term in which the entry was committed.
         AppliedEntry applied = fsm.lastApplied();
         // Test the sender first, so that this server's own requests do not take the node lock.
-        Optional<String> conflict =
-                isFromCurrentRival(request) && leadsAlone()
-                        ? Optional.of(
-                                "this server is the only voter, but its cluster has another leader")
-                        : applied.conflictWith(request, storage.hardState().getTerm());
-        conflict.ifPresent(text ->
-                onFatalError.accept(
-                        "Raft logs have diverged", new IOException(storage.markDiverged(text))));
+        Optional<String> conflict = isFromCurrentRival(request) && leadsAlone()
+                ? Optional.of("this server is the only voter, but its cluster has another leader")
+                : applied.conflictWith(request, storage.hardState().getTerm());
+        conflict.ifPresent(
+                text -> onFatalError.accept("Raft logs have diverged", new IOException(storage.markDiverged(text))));
         return conflict.isEmpty();
     }
 
     /**
-     * Returns whether this server leads as the only voter. Any candidate or later leader then has
-     * another history, even if the terms of the two logs agree.
+     * Returns whether this server leads as the only voter. Any candidate or later leader then has another history, even
+     * if the terms of the two logs agree.
      */
     private boolean leadsAlone() {
-        return fsm.isSoleVoter() && node.isLeader(false) && node.knownConfiguration().size() == 1;
+        return fsm.isSoleVoter()
+                && node.isLeader(false)
+                && node.knownConfiguration().size() == 1;
     }
 
     private boolean isFromCurrentRival(Message request) {
         long term = storage.hardState().getTerm();
         return switch (request) {
             case AppendEntriesRequest append ->
-                    append.getTerm() >= term && !append.getServerId().equals(self.toString());
+                append.getTerm() >= term && !append.getServerId().equals(self.toString());
             case InstallSnapshotRequest install ->
-                    install.getTerm() >= term && !install.getServerId().equals(self.toString());
+                install.getTerm() >= term && !install.getServerId().equals(self.toString());
             default -> false;
         };
     }
 
     /**
-     * Starts the first election of a new cluster as soon as a quorum is connected. A new cluster
-     * has no leader, so there is no need to wait for the election timeout. Runs only on the first
-     * of the initial voters, and gives up after one election timeout.
+     * Starts the first election of a new cluster as soon as a quorum is connected. A new cluster has no leader, so
+     * there is no need to wait for the election timeout. Runs only on the first of the initial voters, and gives up
+     * after one election timeout.
      */
     private void startFirstElection() {
-        long deadlineNanos =
-                System.nanoTime()
-                        + TimeUnit.MILLISECONDS.toNanos(config.options().electionTimeoutMillis());
+        long deadlineNanos = System.nanoTime()
+                + TimeUnit.MILLISECONDS.toNanos(config.options().electionTimeoutMillis());
         while (!closed && System.nanoTime() - deadlineNanos < 0) {
-            long connected =
-                    initialVoters.stream()
-                            .filter(peer ->
-                                    peer.equals(self)
-                                            || services.connections().isConnected(peer.getIp()))
-                            .count();
+            long connected = initialVoters.stream()
+                    .filter(peer -> peer.equals(self) || services.connections().isConnected(peer.getIp()))
+                    .count();
             if (connected > initialVoters.size() / 2) {
                 members.startFirstElection();
                 return;
@@ -252,8 +241,8 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Proposes a command as described in {@link ReplicatedLog#propose}. For a large command, this
-     * method may block until there is room in the queue.
+     * Proposes a command as described in {@link ReplicatedLog#propose}. For a large command, this method may block
+     * until there is room in the queue.
      */
     public CompletableFuture<Object> propose(byte[] command) {
         // Reject the command if this leader is still applying entries of earlier terms, because the
@@ -309,18 +298,16 @@ public final class JraftNode implements AutoCloseable {
         }
         CompletableFuture<Void> read = new CompletableFuture<>();
         try {
-            node.readIndex(
-                    new byte[0],
-                    new ReadIndexClosure(NO_TIMEOUT) {
-                        @Override
-                        public void run(Status status, long index, byte[] context) {
-                            if (status.isOk()) {
-                                read.complete(null);
-                            } else {
-                                read.completeExceptionally(ApiException.noLeader());
-                            }
-                        }
-                    });
+            node.readIndex(new byte[0], new ReadIndexClosure(NO_TIMEOUT) {
+                @Override
+                public void run(Status status, long index, byte[] context) {
+                    if (status.isOk()) {
+                        read.complete(null);
+                    } else {
+                        read.completeExceptionally(ApiException.noLeader());
+                    }
+                }
+            });
         } catch (IllegalStateException shutDown) {
             read.completeExceptionally(ApiException.noLeader());
         }
@@ -329,9 +316,9 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Returns whether this server is the leader and has applied all entries of earlier terms. JRaft
-     * notifies the state machine of lost leadership asynchronously, so this method also checks that
-     * the state machine's term is still the current term.
+     * Returns whether this server is the leader and has applied all entries of earlier terms. JRaft notifies the state
+     * machine of lost leadership asynchronously, so this method also checks that the state machine's term is still the
+     * current term.
      */
     private boolean hasAppliedEarlierTerms() {
         long term = fsm.leadingTerm();
@@ -343,14 +330,10 @@ public final class JraftNode implements AutoCloseable {
     }
 
     public boolean isReadyLeader() {
-        return hasAppliedEarlierTerms()
-                && node.isLeader(false)
-                && (fsm.isSoleVoter() || members.hasQuorumContact());
+        return hasAppliedEarlierTerms() && node.isLeader(false) && (fsm.isSoleVoter() || members.hasQuorumContact());
     }
 
-    /**
-     * Returns the age of the local state as described in {@link ReplicatedLog#lastContactMillis}.
-     */
+    /** Returns the age of the local state as described in {@link ReplicatedLog#lastContactMillis}. */
     public long lastContactMillis() {
         return markCurrentIfLeader() ? 0 : stateAge.millis();
     }
@@ -381,8 +364,7 @@ public final class JraftNode implements AutoCloseable {
      * @throws ApiException if JRaft rejects the transfer for another reason
      */
     public boolean transferLeadership(String id) {
-        Status status =
-                node.transferLeadershipTo(id.isEmpty() ? PeerId.ANY_PEER : new PeerId(id, NO_PORT));
+        Status status = node.transferLeadershipTo(id.isEmpty() ? PeerId.ANY_PEER : new PeerId(id, NO_PORT));
         if (status.getRaftError() == RaftError.EBUSY) {
             return false;
         }
@@ -404,8 +386,7 @@ public final class JraftNode implements AutoCloseable {
         stats.put("commit_index", String.valueOf(indexOrApplied(node::getLastCommittedIndex)));
         stats.put("fsm_pending", String.valueOf(pendingCommands.get()));
         long lastContact = lastContactMillis();
-        stats.put(
-                "last_contact", lastContact == ReplicatedLog.NEVER ? "never" : lastContact + "ms");
+        stats.put("last_contact", lastContact == ReplicatedLog.NEVER ? "never" : lastContact + "ms");
         stats.put("last_log_index", String.valueOf(raftLog.getLastLogIndex()));
         // If the log is empty, the term of the last entry comes from the newest snapshot.
         stats.put("last_log_term", String.valueOf(Math.max(raftLog.lastTerm(), snapshotTerm())));
@@ -434,8 +415,8 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Calls one of JRaft's index getters and returns the result. If JRaft is stalled or stopped,
-     * returns the index of the last applied command instead.
+     * Calls one of JRaft's index getters and returns the result. If JRaft is stalled or stopped, returns the index of
+     * the last applied command instead.
      */
     private long indexOrApplied(Supplier<Long> index) {
         return node.query(index, fsm.appliedIndex());
@@ -452,9 +433,8 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Requests an early snapshot if the server is idle, the state is small and the log has grown
-     * enough. On a ready leader, also records that the local state is current. Call this every
-     * second.
+     * Requests an early snapshot if the server is idle, the state is small and the log has grown enough. On a ready
+     * leader, also records that the local state is current. Call this every second.
      */
     public void maintain() {
         if (!closed) {
@@ -464,9 +444,9 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Schedules a snapshot on the snapshot thread. A separate thread is needed because the caller
-     * may be the state machine thread. JRaft puts snapshot requests into that thread's queue, so
-     * the caller would deadlock if the queue were full.
+     * Schedules a snapshot on the snapshot thread. A separate thread is needed because the caller may be the state
+     * machine thread. JRaft puts snapshot requests into that thread's queue, so the caller would deadlock if the queue
+     * were full.
      */
     private void requestSnapshot() {
         snapshotThread.execute(() -> {
@@ -476,8 +456,8 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Waits until JRaft's applied index has caught up with the state machine. Otherwise JRaft could
-     * skip a requested snapshot because it sees no new entries.
+     * Waits until JRaft's applied index has caught up with the state machine. Otherwise JRaft could skip a requested
+     * snapshot because it sees no new entries.
      */
     private void awaitAppliedIndex() {
         long targetIndex = fsm.appliedIndex();
@@ -487,9 +467,8 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Takes a snapshot if an entry has been applied since the previous snapshot. Otherwise, this
-     * method must not call JRaft, because JRaft would skip the snapshot but still truncate the log
-     * up to the previous snapshot.
+     * Takes a snapshot if an entry has been applied since the previous snapshot. Otherwise, this method must not call
+     * JRaft, because JRaft would skip the snapshot but still truncate the log up to the previous snapshot.
      */
     private CompletableFuture<@Nullable Void> takeSnapshot() {
         if (appliedIndex() <= snapshotIndex()) {

@@ -21,24 +21,24 @@ final class JraftOptions {
     static final int MAX_PENDING_COMMANDS = 4096;
 
     /**
-     * The maximum number of entries by which a learner may trail the leader when it is promoted.
-     * This value is also passed to JRaft as its {@code catchupMargin} option.
+     * The maximum number of entries by which a learner may trail the leader when it is promoted. This value is also
+     * passed to JRaft as its {@code catchupMargin} option.
      */
     static final int CATCH_UP_MARGIN_ENTRIES = 1000;
 
     /**
-     * The interval does not grow with the election timeout, because autopilot reports a server as
-     * unhealthy after 200 ms without contact.
+     * The interval does not grow with the election timeout, because autopilot reports a server as unhealthy after 200
+     * ms without contact.
      */
     private static final int HEARTBEAT_INTERVAL_MILLIS = 125;
 
     private static final int MIN_HEARTBEATS_PER_TIMEOUT = 4;
 
     /**
-     * The maximum number of pipelined AppendEntries requests per peer, not counting the one being
-     * sent. When this limit is reached, new commands accumulate and are then sent together, in
-     * requests of up to about 512 KiB. Each of those requests needs only one fsync and one
-     * response. A higher limit would reduce this batching without reducing latency.
+     * The maximum number of pipelined AppendEntries requests per peer, not counting the one being sent. When this limit
+     * is reached, new commands accumulate and are then sent together, in requests of up to about 512 KiB. Each of those
+     * requests needs only one fsync and one response. A higher limit would reduce this batching without reducing
+     * latency.
      */
     private static final int MAX_INFLIGHT_MESSAGES = 2;
 
@@ -69,8 +69,7 @@ final class JraftOptions {
     private JraftOptions() {}
 
     /**
-     * Triggers the static initializer, which sets up JRaft's global state. Call this before
-     * creating the first node.
+     * Triggers the static initializer, which sets up JRaft's global state. Call this before creating the first node.
      */
     static void load() {}
 
@@ -80,14 +79,13 @@ final class JraftOptions {
             JraftServices services,
             List<PeerId> initialVoters,
             JraftStateMachine machine) {
-        var options =
-                new NodeOptions() {
-                    // Returns the election timeout including the current backoff.
-                    @Override
-                    public int getElectionTimeoutMs() {
-                        return super.getElectionTimeoutMs() * RaftTimers.factor(name);
-                    }
-                };
+        var options = new NodeOptions() {
+            // Returns the election timeout including the current backoff.
+            @Override
+            public int getElectionTimeoutMs() {
+                return super.getElectionTimeoutMs() * RaftTimers.factor(name);
+            }
+        };
         int timeoutMillis = config.options().electionTimeoutMillis();
         options.setElectionTimeoutMs(timeoutMillis);
         options.setFsm(machine);

@@ -16,8 +16,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An adapter that sends JRaft's requests through {@link RaftConnections}. JRaft loads this class
- * through its service provider interface. The host of an endpoint is the peer's Raft ID.
+ * An adapter that sends JRaft's requests through {@link RaftConnections}. JRaft loads this class through its service
+ * provider interface. The host of an endpoint is the peer's Raft ID.
  */
 @SPI(name = "registry", priority = 100)
 public final class JraftRpcFactory implements RaftRpcFactory {
@@ -31,18 +31,14 @@ public final class JraftRpcFactory implements RaftRpcFactory {
 
     @Override
     public RpcServer createRpcServer(Endpoint endpoint, ConfigHelper<RpcServer> helper) {
-        throw new UnsupportedOperationException(
-                "JRaft uses the shared RPC port and cannot open its own");
+        throw new UnsupportedOperationException("JRaft uses the shared RPC port and cannot open its own");
     }
 
     private static final class Client implements RpcClient {
         private @Nullable RaftConnections connections;
         private @Nullable ReplicatorGroup group;
 
-        /**
-         * Finds the connections of the node that owns this client, using the node options that
-         * JRaft passes in.
-         */
+        /** Finds the connections of the node that owns this client, using the node options that JRaft passes in. */
         @Override
         public boolean init(RpcOptions options) {
             var services = (JraftServices) ((NodeOptions) options).getServiceFactory();
@@ -78,23 +74,18 @@ public final class JraftRpcFactory implements RaftRpcFactory {
         }
 
         /**
-         * Always fails. JRaft calls this method only to ping a peer that is not connected. The ping
-         * is not needed, because {@link RaftConnections} opens the connections.
+         * Always fails. JRaft calls this method only to ping a peer that is not connected. The ping is not needed,
+         * because {@link RaftConnections} opens the connections.
          */
         @Override
-        public Object invokeSync(
-                Endpoint peer, Object request, InvokeContext context, long timeoutMillis)
+        public Object invokeSync(Endpoint peer, Object request, InvokeContext context, long timeoutMillis)
                 throws RemotingException {
             throw new RemotingException("no connection to " + peer.getIp());
         }
 
         @Override
         public void invokeAsync(
-                Endpoint peer,
-                Object request,
-                InvokeContext context,
-                InvokeCallback callback,
-                long timeoutMillis)
+                Endpoint peer, Object request, InvokeContext context, InvokeCallback callback, long timeoutMillis)
                 throws RemotingException {
             connections().call(peer.getIp(), (Message) request, callback, timeoutMillis);
         }

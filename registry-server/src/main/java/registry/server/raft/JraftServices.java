@@ -10,8 +10,7 @@ import com.alipay.sofa.jraft.storage.RaftMetaStorage;
 import com.alipay.sofa.jraft.storage.SnapshotStorage;
 
 /** The storage implementations and peer connections that one JRaft node uses. */
-record JraftServices(RaftStorage storage, RaftConnections connections)
-        implements JRaftServiceFactory {
+record JraftServices(RaftStorage storage, RaftConnections connections) implements JRaftServiceFactory {
     @Override
     public LogStorage createLogStorage(String uri, RaftOptions options) {
         return storage.log();

@@ -20,9 +20,9 @@ import org.slf4j.LoggerFactory;
 import registry.common.util.ByteArrays;
 
 /**
- * An adapter that passes committed commands to the {@link StateMachine} on JRaft's state machine
- * thread. An exception while applying a command is fatal, because continuing could make this
- * server's state diverge from that of the other servers.
+ * An adapter that passes committed commands to the {@link StateMachine} on JRaft's state machine thread. An exception
+ * while applying a command is fatal, because continuing could make this server's state diverge from that of the other
+ * servers.
  */
 final class JraftStateMachine extends StateMachineAdapter {
     private static final Logger log = LoggerFactory.getLogger(JraftStateMachine.class);
@@ -64,17 +64,13 @@ final class JraftStateMachine extends StateMachineAdapter {
     }
 
     /**
-     * Returns the current term if this server is the leader and has applied an entry of that term.
-     * Otherwise returns 0.
+     * Returns the current term if this server is the leader and has applied an entry of that term. Otherwise returns 0.
      */
     long leadingTerm() {
         return leadingTerm;
     }
 
-    /**
-     * Returns the index of the last applied command. JRaft's applied index can lag slightly behind
-     * this value.
-     */
+    /** Returns the index of the last applied command. JRaft's applied index can lag slightly behind this value. */
     long appliedIndex() {
         return appliedIndex;
     }
@@ -85,9 +81,9 @@ final class JraftStateMachine extends StateMachineAdapter {
     }
 
     /**
-     * Returns whether this server is the only voter. While a second voter is being added, the
-     * result stays true until the joint configuration is committed. This is safe because, until
-     * then, no other server can be elected without this server's vote.
+     * Returns whether this server is the only voter. While a second voter is being added, the result stays true until
+     * the joint configuration is committed. This is safe because, until then, no other server can be elected without
+     * this server's vote.
      */
     boolean isSoleVoter() {
         return soleVoter;
@@ -126,15 +122,10 @@ final class JraftStateMachine extends StateMachineAdapter {
     public void onSnapshotSave(SnapshotWriter writer, Closure done) {
         StateMachine.Snapshot state = stateMachine.snapshot();
         long coveredBytes = snapshotPolicy.bytesSinceSnapshot();
-        snapshotWriter.execute(
-                () -> save((RaftSnapshotStore.Writer) writer, state, coveredBytes, done));
+        snapshotWriter.execute(() -> save((RaftSnapshotStore.Writer) writer, state, coveredBytes, done));
     }
 
-    private void save(
-            RaftSnapshotStore.Writer writer,
-            StateMachine.Snapshot state,
-            long coveredBytes,
-            Closure done) {
+    private void save(RaftSnapshotStore.Writer writer, StateMachine.Snapshot state, long coveredBytes, Closure done) {
         snapshotPolicy.onSnapshotStarted(coveredBytes);
         try {
             snapshotPolicy.onSnapshotWritten(writer.write(state));
@@ -153,10 +144,8 @@ final class JraftStateMachine extends StateMachineAdapter {
         RaftSnapshotStore.Reader saved = (RaftSnapshotStore.Reader) reader;
         try (InputStream state = saved.state()) {
             stateMachine.load(state);
-            lastApplied =
-                    new AppliedEntry(
-                            saved.load().getLastIncludedIndex(),
-                            saved.load().getLastIncludedTerm());
+            lastApplied = new AppliedEntry(
+                    saved.load().getLastIncludedIndex(), saved.load().getLastIncludedTerm());
             snapshotPolicy.onSnapshotLoaded(saved.bytes());
             log.info("snapshot loaded: file={}", saved.getPath());
             return true;
@@ -167,9 +156,8 @@ final class JraftStateMachine extends StateMachineAdapter {
     }
 
     /**
-     * Marks this server as the leader. JRaft calls this method after applying the first entry of
-     * the new term, so all entries of earlier terms have been applied. It calls the method again
-     * when a leadership transfer times out.
+     * Marks this server as the leader. JRaft calls this method after applying the first entry of the new term, so all
+     * entries of earlier terms have been applied. It calls the method again when a leadership transfer times out.
      */
     @Override
     public void onLeaderStart(long term) {
@@ -187,9 +175,9 @@ final class JraftStateMachine extends StateMachineAdapter {
     }
 
     /**
-     * Returns whether this server is the leader and the only voter. JRaft's getter for the voters
-     * throws an exception if this server has already lost leadership. That exception must be
-     * caught, or JRaft would permanently stop applying log entries.
+     * Returns whether this server is the leader and the only voter. JRaft's getter for the voters throws an exception
+     * if this server has already lost leadership. That exception must be caught, or JRaft would permanently stop
+     * applying log entries.
      */
     private boolean hasSingleVoter() {
         try {
@@ -203,12 +191,11 @@ final class JraftStateMachine extends StateMachineAdapter {
     public void onLeaderStop(Status status) {
         leadingTerm = 0;
         stateMachine.onLeadershipLost();
-        electionReason =
-                switch (status.getRaftError()) {
-                    case ERAFTTIMEDOUT -> "a quorum did not respond to this leader in time";
-                    case ETRANSFERLEADERSHIP -> "this leader started a leadership transfer";
-                    default -> String.valueOf(status.getErrorMsg());
-                };
+        electionReason = switch (status.getRaftError()) {
+            case ERAFTTIMEDOUT -> "a quorum did not respond to this leader in time";
+            case ETRANSFERLEADERSHIP -> "this leader started a leadership transfer";
+            default -> String.valueOf(status.getErrorMsg());
+        };
         log.info("cluster leadership lost: reason=\"{}\"", electionReason);
     }
 
@@ -231,8 +218,8 @@ final class JraftStateMachine extends StateMachineAdapter {
     }
 
     /**
-     * Explains why a follower gave up its leader. JRaft uses one error code both for an election
-     * timeout and for a leadership transfer, so only the message distinguishes them.
+     * Explains why a follower gave up its leader. JRaft uses one error code both for an election timeout and for a
+     * leadership transfer, so only the message distinguishes them.
      */
     private static String reasonForLosingLeader(Status status) {
         String message = String.valueOf(status.getErrorMsg());
@@ -247,10 +234,7 @@ final class JraftStateMachine extends StateMachineAdapter {
     @Override
     public void onConfigurationCommitted(Configuration committed) {
         soleVoter = committed.size() == 1;
-        log.debug(
-                "Raft configuration committed: voters={} learners={}",
-                committed.getPeers(),
-                committed.getLearners());
+        log.debug("Raft configuration committed: voters={} learners={}", committed.getPeers(), committed.getLearners());
     }
 
     @Override

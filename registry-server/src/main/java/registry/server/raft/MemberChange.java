@@ -1,8 +1,6 @@
 package registry.server.raft;
 
-/**
- * A change to the Raft configuration that affects one server. Changes are applied one at a time.
- */
+/** A change to the Raft configuration that affects one server. Changes are applied one at a time. */
 public sealed interface MemberChange {
     String raftId();
 
@@ -12,9 +10,7 @@ public sealed interface MemberChange {
     /** A change that removes a learner and stops replication to it. */
     record RemoveLearner(String raftId) implements MemberChange {}
 
-    /**
-     * A change that adds a voter. It fails if the server does not catch up with the log in time.
-     */
+    /** A change that adds a voter. It fails if the server does not catch up with the log in time. */
     record AddVoter(String raftId) implements MemberChange {}
 
     /** A change that removes a voter. */

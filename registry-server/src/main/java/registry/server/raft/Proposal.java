@@ -7,10 +7,7 @@ import java.util.function.IntConsumer;
 import registry.api.ApiException;
 import registry.api.ApiException.Kind;
 
-/**
- * The future result of a proposed command. It also serves as JRaft's completion callback for the
- * command.
- */
+/** The future result of a proposed command. It also serves as JRaft's completion callback for the command. */
 final class Proposal extends CompletableFuture<Object> implements Closure {
     // JRaft uses the same status codes for commands that may have entered the log. Only these
     // messages show that it has rejected a command.
@@ -25,8 +22,7 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
     /**
      * Creates a pending proposal.
      *
-     * @param onDone called with the command's size when the proposal completes, to release queue
-     *     capacity
+     * @param onDone called with the command's size when the proposal completes, to release queue capacity
      */
     Proposal(int bytes, IntConsumer onDone) {
         this.bytes = bytes;
@@ -38,17 +34,15 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
         return startNanos;
     }
 
-    /**
-     * Completes this proposal with the state machine's result. Called on the state machine thread.
-     */
+    /** Completes this proposal with the state machine's result. Called on the state machine thread. */
     void onApplied(Object result) {
         onDone.accept(bytes);
         complete(result);
     }
 
     /**
-     * Fails this proposal with JRaft's status. Does nothing if the proposal is already complete,
-     * because JRaft also calls this method after {@link #onApplied}.
+     * Fails this proposal with JRaft's status. Does nothing if the proposal is already complete, because JRaft also
+     * calls this method after {@link #onApplied}.
      */
     @Override
     public void run(Status status) {
@@ -60,9 +54,8 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
     }
 
     /**
-     * Converts a JRaft failure to an API error. The result is {@code NO_LEADER} or {@code
-     * OVERLOADED} only if the command definitely did not enter the log, because clients may retry
-     * those errors on another server.
+     * Converts a JRaft failure to an API error. The result is {@code NO_LEADER} or {@code OVERLOADED} only if the
+     * command definitely did not enter the log, because clients may retry those errors on another server.
      */
     static ApiException toApiException(Status status) {
         String message = String.valueOf(status.getErrorMsg());
@@ -70,9 +63,9 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
             case EBUSY -> message.equals(TRANSFERRING) ? ApiException.noLeader() : overloaded();
             case ENODESHUTDOWN -> ApiException.noLeader();
             case EPERM ->
-                    message.equals(NOT_LEADER) || message.startsWith(STALE_TERM_PREFIX)
-                            ? ApiException.noLeader()
-                            : unknownOutcome(message);
+                message.equals(NOT_LEADER) || message.startsWith(STALE_TERM_PREFIX)
+                        ? ApiException.noLeader()
+                        : unknownOutcome(message);
             default -> unknownOutcome(message);
         };
     }
@@ -91,8 +84,6 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
     private static ApiException unknownOutcome(String message) {
         return new ApiException(
                 Kind.UNKNOWN,
-                "Raft could not confirm the write, so it is not known whether the write was "
-                        + "applied: "
-                        + message);
+                "Raft could not confirm the write, so it is not known whether the write was " + "applied: " + message);
     }
 }

@@ -49,25 +49,25 @@ import registry.rpc.transport.Protocol;
 import registry.rpc.transport.Transport;
 
 /**
- * The transport for the Raft messages of one server. There are two connections per peer: an
- * outgoing one for this server's requests, and an incoming one for the peer's requests.
+ * The transport for the Raft messages of one server. There are two connections per peer: an outgoing one for this
+ * server's requests, and an incoming one for the peer's requests.
  *
- * <p>JRaft sends requests while holding its node lock, so sending never blocks. A request fails
- * immediately if the connection is not open. This class is thread-safe.
+ * <p>JRaft sends requests while holding its node lock, so sending never blocks. A request fails immediately if the
+ * connection is not open. This class is thread-safe.
  */
 final class RaftConnections implements AutoCloseable {
     /** The ID of the Raft protocol in the connection handshake. */
     static final byte PROTOCOL_ID = 1;
 
     /**
-     * The size of the largest command that can be replicated. It is lower than the frame size
-     * limit, because the message header must fit into the same frame.
+     * The size of the largest command that can be replicated. It is lower than the frame size limit, because the
+     * message header must fit into the same frame.
      */
     static final int MAX_COMMAND_BYTES = 7 << 20;
 
     /**
-     * The message type with which a server announces that it is leaving. The types in {@link
-     * RaftMessages} have lower numbers.
+     * The message type with which a server announces that it is leaving. The types in {@link RaftMessages} have lower
+     * numbers.
      */
     private static final byte LEAVING = 100;
 
@@ -90,17 +90,14 @@ final class RaftConnections implements AutoCloseable {
     private final Transport transport;
 
     /**
-     * A future that must complete before replies from peers are delivered to JRaft. It is
-     * incomplete only during {@link #runWithRepliesDeferred}.
+     * A future that must complete before replies from peers are delivered to JRaft. It is incomplete only during
+     * {@link #runWithRepliesDeferred}.
      */
     private volatile CompletableFuture<Void> replyGate = CompletableFuture.completedFuture(null);
 
     private volatile boolean raftRunning;
 
-    /**
-     * A future that completes when JRaft has started. Requests that arrive earlier are deferred
-     * until then.
-     */
+    /** A future that completes when JRaft has started. Requests that arrive earlier are deferred until then. */
     private final CompletableFuture<Void> started = new CompletableFuture<>();
 
     private final Predicate<Message> filter;
@@ -108,36 +105,29 @@ final class RaftConnections implements AutoCloseable {
     private final Runnable onLeaderMessage;
 
     /**
-     * The threads that run response callbacks and handle requests other than AppendEntries. They
-     * are platform threads because handlers block on fsync.
+     * The threads that run response callbacks and handle requests other than AppendEntries. They are platform threads
+     * because handlers block on fsync.
      */
-    private final ExecutorService workers =
-            Executors.newCachedThreadPool(
-                    Thread.ofPlatform().daemon().name("raft-rpc-", 0).factory());
+    private final ExecutorService workers = Executors.newCachedThreadPool(
+            Thread.ofPlatform().daemon().name("raft-rpc-", 0).factory());
+
+    /** The executor for AppendEntries requests. It has a single thread so that the requests are handled in order. */
+    private final ThreadPoolExecutor entryWorker = new ThreadPoolExecutor(
+            1,
+            1,
+            0,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(),
+            Thread.ofPlatform().daemon().name("raft-append").factory());
 
     /**
-     * The executor for AppendEntries requests. It has a single thread so that the requests are
-     * handled in order.
-     */
-    private final ThreadPoolExecutor entryWorker =
-            new ThreadPoolExecutor(
-                    1,
-                    1,
-                    0,
-                    TimeUnit.SECONDS,
-                    new LinkedBlockingQueue<>(),
-                    Thread.ofPlatform().daemon().name("raft-append").factory());
-
-    /**
-     * Registers the Raft protocol on the transport. Incoming requests reach the callbacks only
-     * while {@linkplain #setRaftRunning JRaft is running}.
+     * Registers the Raft protocol on the transport. Incoming requests reach the callbacks only while
+     * {@linkplain #setRaftRunning JRaft is running}.
      *
-     * @param filter the test that requests must pass to be sent or handled. It may run while JRaft
-     *     holds its node lock. For outgoing entries and snapshots, it runs under a replicator's
-     *     lock instead. It must not take the node lock then, because JRaft takes the two in the
-     *     opposite order.
-     * @param isRaftBlocked whether to reject incoming requests, which prevents a buildup of waiting
-     *     threads
+     * @param filter the test that requests must pass to be sent or handled. It may run while JRaft holds its node lock.
+     *     For outgoing entries and snapshots, it runs under a replicator's lock instead. It must not take the node lock
+     *     then, because JRaft takes the two in the opposite order.
+     * @param isRaftBlocked whether to reject incoming requests, which prevents a buildup of waiting threads
      * @param onLeaderMessage called for each incoming AppendEntries request; must not block
      */
     RaftConnections(
@@ -175,8 +165,7 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * Sets whether the JRaft node is running. JRaft receives requests and connection events only
-     * while it is running.
+     * Sets whether the JRaft node is running. JRaft receives requests and connection events only while it is running.
      */
     void setRaftRunning(boolean running) {
         raftRunning = running;
@@ -184,8 +173,7 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * Keeps outgoing connections to exactly these peers and closes the others. Incoming connections
-     * are not affected.
+     * Keeps outgoing connections to exactly these peers and closes the others. Incoming connections are not affected.
      */
     void connectOnly(Set<String> raftIds) {
         for (String raftId : raftIds) {
@@ -201,16 +189,16 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * Returns the number of milliseconds since a peer last responded to this leader. The result is
-     * meaningful only if {@link #hasResponded} returns true for that peer.
+     * Returns the number of milliseconds since a peer last responded to this leader. The result is meaningful only if
+     * {@link #hasResponded} returns true for that peer.
      */
     long millisSinceLastContact(String raftId) {
         return Math.max(0, Utils.monotonicMs() - lastResponseMillis(raftId));
     }
 
     /**
-     * Returns whether a peer has responded to this leader. If it has not, the result of {@link
-     * #millisSinceLastContact} is meaningless.
+     * Returns whether a peer has responded to this leader. If it has not, the result of {@link #millisSinceLastContact}
+     * is meaningless.
      */
     boolean hasResponded(String raftId) {
         return lastResponseMillis(raftId) != 0;
@@ -226,8 +214,8 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * Returns the index of the last entry that a peer is known to have, or 0 if it is unknown.
-     * Meaningful only on the leader.
+     * Returns the index of the last entry that a peer is known to have, or 0 if it is unknown. Meaningful only on the
+     * leader.
      */
     long lastIndexOf(String raftId) {
         PeerId peer = new PeerId(raftId, JraftNode.NO_PORT);
@@ -245,10 +233,9 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * Returns the feature level of this server or of a peer, or empty if the peer is not connected.
-     * A peer's level comes from the handshake of the connection that carries its log entries. If a
-     * peer restarts with a different level, this server therefore learns the new level before the
-     * peer can acknowledge an entry.
+     * Returns the feature level of this server or of a peer, or empty if the peer is not connected. A peer's level
+     * comes from the handshake of the connection that carries its log entries. If a peer restarts with a different
+     * level, this server therefore learns the new level before the peer can acknowledge an entry.
      */
     OptionalInt featureLevel(String raftId) {
         if (raftId.equals(self)) {
@@ -284,24 +271,17 @@ final class RaftConnections implements AutoCloseable {
 
     private PeerDialer peer(String raftId) {
         return peers.computeIfAbsent(
-                raftId,
-                id ->
-                        transport.dial(
-                                id,
-                                outgoing,
-                                () -> addresses.apply(id),
-                                MAX_RECONNECT_DELAY_MILLIS));
+                raftId, id -> transport.dial(id, outgoing, () -> addresses.apply(id), MAX_RECONNECT_DELAY_MILLIS));
     }
 
     /**
-     * Sends a request without blocking. The callback runs on its own executor if it has one, and
-     * otherwise on a worker thread.
+     * Sends a request without blocking. The callback runs on its own executor if it has one, and otherwise on a worker
+     * thread.
      *
-     * @throws RemotingException if there is no connection to the peer, the filter rejects the
-     *     request, or the request contains a compacted entry
+     * @throws RemotingException if there is no connection to the peer, the filter rejects the request, or the request
+     *     contains a compacted entry
      */
-    void call(String raftId, Message request, InvokeCallback callback, long timeoutMillis)
-            throws RemotingException {
+    void call(String raftId, Message request, InvokeCallback callback, long timeoutMillis) throws RemotingException {
         PeerConnection peerConnection = peer(raftId).connection();
         if (peerConnection == null) {
             throw new RemotingException("no connection to " + raftId);
@@ -314,20 +294,18 @@ final class RaftConnections implements AutoCloseable {
             throw new RemotingException("the entries were compacted while they were being read");
         }
         byte type = RaftMessages.typeNumber(request);
-        var _ =
-                peerConnection
-                        .call(type, request.toByteArray(), timeoutMillis, 0)
-                        .whenComplete((reply, error) -> {
-                            var _ = replyGate.thenRun(() -> dispatch(callback, reply, error));
-                        });
+        var _ = peerConnection
+                .call(type, request.toByteArray(), timeoutMillis, 0)
+                .whenComplete((reply, error) -> {
+                    var _ = replyGate.thenRun(() -> dispatch(callback, reply, error));
+                });
     }
 
     /**
      * Runs an action. Replies from peers are not delivered to JRaft until the action returns.
      *
-     * <p>JRaft sends the first request to a new voter before it starts waiting for that voter to
-     * catch up. JRaft would miss a reply that arrived between these two steps, and in an idle
-     * cluster no further reply would follow.
+     * <p>JRaft sends the first request to a new voter before it starts waiting for that voter to catch up. JRaft would
+     * miss a reply that arrived between these two steps, and in an idle cluster no further reply would follow.
      */
     void runWithRepliesDeferred(Runnable action) {
         var gate = new CompletableFuture<Void>();
@@ -339,8 +317,7 @@ final class RaftConnections implements AutoCloseable {
         }
     }
 
-    private void dispatch(
-            InvokeCallback callback, byte @Nullable [] reply, @Nullable Throwable error) {
+    private void dispatch(InvokeCallback callback, byte @Nullable [] reply, @Nullable Throwable error) {
         Executor executor = callback.executor() == null ? workers : callback.executor();
         Runnable completion = () -> completeCallback(callback, reply, error);
         try {
@@ -359,15 +336,13 @@ final class RaftConnections implements AutoCloseable {
         }
     }
 
-    private static void completeCallback(
-            InvokeCallback callback, byte @Nullable [] reply, @Nullable Throwable error) {
+    private static void completeCallback(InvokeCallback callback, byte @Nullable [] reply, @Nullable Throwable error) {
         Message message = null;
         Throwable failure = null;
         if (reply == null) {
-            failure =
-                    error instanceof TimeoutException
-                            ? new InvokeTimeoutException(error)
-                            : new RemotingException(error);
+            failure = error instanceof TimeoutException
+                    ? new InvokeTimeoutException(error)
+                    : new RemotingException(error);
         } else {
             try {
                 message = RaftMessages.decodeReply(reply);
@@ -382,8 +357,7 @@ final class RaftConnections implements AutoCloseable {
     private final class OutgoingHandler implements PeerConnection.Handler {
         @Override
         public void request(PeerConnection.Request request) {
-            request.reject(
-                    "unexpected request: only the node that opened this connection may send requests");
+            request.reject("unexpected request: only the node that opened this connection may send requests");
         }
 
         @Override
@@ -401,8 +375,8 @@ final class RaftConnections implements AutoCloseable {
         private final Map<String, RpcProcessor<?>> processors = new ConcurrentHashMap<>();
 
         /**
-         * Reconnects to the peer immediately, skipping any remaining backoff. The incoming
-         * connection shows that the peer is running.
+         * Reconnects to the peer immediately, skipping any remaining backoff. The incoming connection shows that the
+         * peer is running.
          */
         @Override
         public void opened(PeerConnection peerConnection) {
@@ -432,22 +406,21 @@ final class RaftConnections implements AutoCloseable {
             }
             RpcProcessor<?> processor = processors.get(message.getClass().getName());
             if (processor == null) {
-                request.reject("no handler for message type " + message.getClass().getSimpleName());
+                request.reject(
+                        "no handler for message type " + message.getClass().getSimpleName());
             } else {
                 var _ = started.thenRun(() -> handle(processor, request, message));
             }
         }
 
         @SuppressWarnings("unchecked")
-        private void handle(
-                RpcProcessor<?> processor, PeerConnection.Request request, Message message) {
+        private void handle(RpcProcessor<?> processor, PeerConnection.Request request, Message message) {
             if (!raftRunning) {
                 request.reject("Raft is stopping");
                 return;
             }
             if (isRaftBlocked.getAsBoolean()) {
-                request.reject(
-                        "cannot process the Raft request because the receiving server's disk is stalled");
+                request.reject("cannot process the Raft request because the receiving server's disk is stalled");
                 return;
             }
             if (!filter.test(message)) {
@@ -455,13 +428,8 @@ final class RaftConnections implements AutoCloseable {
                 return;
             }
             Executor executor = processor.executor() == null ? workers : processor.executor();
-            Runnable handling =
-                    () ->
-                            ((RpcProcessor<Message>) processor)
-                                    .handleRequest(new Context(request), message);
-            if (isHeartbeat(message)
-                    && entryWorker.getQueue().isEmpty()
-                    && entryWorker.getActiveCount() == 0) {
+            Runnable handling = () -> ((RpcProcessor<Message>) processor).handleRequest(new Context(request), message);
+            if (isHeartbeat(message) && entryWorker.getQueue().isEmpty() && entryWorker.getActiveCount() == 0) {
                 // The heartbeat can be handled on this thread. It writes no log entries, and no
                 // earlier request is queued or running, so the order of requests is preserved.
                 handling.run();
@@ -475,8 +443,7 @@ final class RaftConnections implements AutoCloseable {
         }
 
         private static boolean isHeartbeat(Message message) {
-            return message instanceof AppendEntriesRequest request
-                    && request.getEntriesCount() == 0;
+            return message instanceof AppendEntriesRequest request && request.getEntriesCount() == 0;
         }
 
         @Override
@@ -503,10 +470,9 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * An AppendEntries processor that sends each response as soon as it is ready. JRaft's default
-     * processor sends responses in request order instead. With that processor, a request that fails
-     * without a response holds back all later responses until several requests have timed out on
-     * the leader.
+     * An AppendEntries processor that sends each response as soon as it is ready. JRaft's default processor sends
+     * responses in request order instead. With that processor, a request that fails without a response holds back all
+     * later responses until several requests have timed out on the leader.
      */
     private static final class EntriesProcessor extends NodeRequestProcessor<AppendEntriesRequest> {
         EntriesProcessor(Executor executor) {
@@ -552,9 +518,7 @@ final class RaftConnections implements AutoCloseable {
         }
     }
 
-    /**
-     * Closes the outgoing connections and stops the worker threads. Does not close the transport.
-     */
+    /** Closes the outgoing connections and stops the worker threads. Does not close the transport. */
     @Override
     public void close() {
         peers.values().forEach(PeerDialer::close);

@@ -28,14 +28,14 @@ import registry.server.storage.DamagedDatabaseException;
 import registry.server.storage.NodeStore;
 
 /**
- * The Raft log, stored in the {@code log} column family with the index as an 8-byte big-endian key.
- * The first index is stored in the {@code meta} column family.
+ * The Raft log, stored in the {@code log} column family with the index as an 8-byte big-endian key. The first index is
+ * stored in the {@code meta} column family.
  *
- * <p>Each append is one batch with one fsync. A failed write halts the process; see {@link
- * NodeStore}. Only one thread writes the log, but any thread may read it.
+ * <p>Each append is one batch with one fsync. A failed write halts the process; see {@link NodeStore}. Only one thread
+ * writes the log, but any thread may read it.
  *
- * <p>A command entry is encoded as a type byte, the term (8 bytes) and the command's bytes. Any
- * other entry is encoded as a type byte followed by JRaft's V2 encoding.
+ * <p>A command entry is encoded as a type byte, the term (8 bytes) and the command's bytes. Any other entry is encoded
+ * as a type byte followed by JRaft's V2 encoding.
  */
 final class RaftLog implements LogStorage {
     private static final byte COMMAND = 1;
@@ -59,8 +59,7 @@ final class RaftLog implements LogStorage {
     /**
      * Opens the log and verifies all of its entries.
      *
-     * @throws DamagedDatabaseException if an entry is damaged or missing; the message contains its
-     *     index
+     * @throws DamagedDatabaseException if an entry is damaged or missing; the message contains its index
      */
     RaftLog(NodeStore store) throws IOException {
         this.store = store;
@@ -85,8 +84,8 @@ final class RaftLog implements LogStorage {
     }
 
     /**
-     * Appends a configuration entry with a single voter, and writes metadata rows in the same
-     * batch. Call this before JRaft starts.
+     * Appends a configuration entry with a single voter, and writes metadata rows in the same batch. Call this before
+     * JRaft starts.
      */
     void appendSoleVoterConfiguration(String raftId, long term, Map<String, String> metaRows) {
         var entry = new LogEntry(EntryType.ENTRY_TYPE_CONFIGURATION);
@@ -103,16 +102,12 @@ final class RaftLog implements LogStorage {
         configurations.add(configuration(entry));
     }
 
-    /**
-     * Deletes all entries, and writes metadata rows in the same batch. JRaft must not be running.
-     */
+    /** Deletes all entries, and writes metadata rows in the same batch. JRaft must not be running. */
     void clear(Map<String, String> metaRows) {
-        rewrite(
-                1,
-                batch -> {
-                    batch.deleteRange(log, key(0), key(Long.MAX_VALUE));
-                    put(batch, metaRows);
-                });
+        rewrite(1, batch -> {
+            batch.deleteRange(log, key(0), key(Long.MAX_VALUE));
+            put(batch, metaRows);
+        });
         lastIndex = 0;
         firstIndex = 1;
         keepFrom = 0;
@@ -121,9 +116,8 @@ final class RaftLog implements LogStorage {
     }
 
     /**
-     * Sets the index of the first entry that log compaction must keep. If the newest snapshot is
-     * damaged, the server recovers by loading the previous snapshot and replaying the entries from
-     * this index.
+     * Sets the index of the first entry that log compaction must keep. If the newest snapshot is damaged, the server
+     * recovers by loading the previous snapshot and replaying the entries from this index.
      */
     void keepFrom(long index) {
         keepFrom = index;
@@ -134,8 +128,8 @@ final class RaftLog implements LogStorage {
     }
 
     /**
-     * Returns the term of the last entry, or 0 if the log is empty. Does not read from the disk, so
-     * it returns even if the disk is hung.
+     * Returns the term of the last entry, or 0 if the log is empty. Does not read from the disk, so it returns even if
+     * the disk is hung.
      */
     long lastTerm() {
         return isEmpty() ? 0 : lastTerm;
@@ -152,9 +146,7 @@ final class RaftLog implements LogStorage {
             for (it.seek(key(firstIndex)); it.isValid(); it.next()) {
                 long index = ByteBuffer.wrap(it.key()).getLong();
                 if (index != lastIndex + 1) {
-                    throw damaged(
-                            lastIndex + 1,
-                            "the entry is missing, and the next entry has index " + index);
+                    throw damaged(lastIndex + 1, "the entry is missing, and the next entry has index " + index);
                 }
                 collectConfiguration(index, it.value());
                 lastIndex = index;
@@ -179,19 +171,15 @@ final class RaftLog implements LogStorage {
     }
 
     private static DamagedDatabaseException damaged(long index, @Nullable String reason) {
-        return new DamagedDatabaseException(
-                "entry %d of the Raft log is damaged: %s".formatted(index, reason));
+        return new DamagedDatabaseException("entry %d of the Raft log is damaged: %s".formatted(index, reason));
     }
 
     private static ConfigurationEntry configuration(LogEntry entry) {
-        Configuration old =
-                entry.getOldPeers() == null
-                        ? new Configuration()
-                        : new Configuration(entry.getOldPeers(), entry.getOldLearners());
+        Configuration old = entry.getOldPeers() == null
+                ? new Configuration()
+                : new Configuration(entry.getOldPeers(), entry.getOldLearners());
         return new ConfigurationEntry(
-                entry.getId().copy(),
-                new Configuration(entry.getPeers(), entry.getLearners()),
-                old);
+                entry.getId().copy(), new Configuration(entry.getPeers(), entry.getLearners()), old);
     }
 
     @Override
@@ -219,10 +207,10 @@ final class RaftLog implements LogStorage {
     /**
      * Returns the entry, a placeholder if compaction has deleted it, or null if it does not exist.
      *
-     * <p>JRaft checks that an index is in the log and then reads the entry without a lock, so a
-     * compaction can delete the entry in between. JRaft would take a null result for a corrupt log,
-     * and the leader would stop. The placeholder has term 0, which JRaft also uses for a missing
-     * entry. It must never be sent to a peer; see {@link #hasPlaceholder}.
+     * <p>JRaft checks that an index is in the log and then reads the entry without a lock, so a compaction can delete
+     * the entry in between. JRaft would take a null result for a corrupt log, and the leader would stop. The
+     * placeholder has term 0, which JRaft also uses for a missing entry. It must never be sent to a peer; see
+     * {@link #hasPlaceholder}.
      */
     @Override
     public @Nullable LogEntry getEntry(long index) {
@@ -236,8 +224,7 @@ final class RaftLog implements LogStorage {
 
     /** Returns whether the request contains a placeholder from {@link #getEntry}. */
     static boolean hasPlaceholder(AppendEntriesRequest request) {
-        return request.getEntriesList().stream()
-                .anyMatch(entry -> entry.getType() == EntryType.ENTRY_TYPE_UNKNOWN);
+        return request.getEntriesList().stream().anyMatch(entry -> entry.getType() == EntryType.ENTRY_TYPE_UNKNOWN);
     }
 
     private @Nullable LogEntry read(long index) {
@@ -295,9 +282,7 @@ final class RaftLog implements LogStorage {
 
     @Override
     public boolean truncateSuffix(long lastKept) {
-        rewrite(
-                firstIndex,
-                batch -> batch.deleteRange(log, key(lastKept + 1), key(Long.MAX_VALUE)));
+        rewrite(firstIndex, batch -> batch.deleteRange(log, key(lastKept + 1), key(Long.MAX_VALUE)));
         lastIndex = lastKept;
         lastTerm = termAt(lastKept);
         return true;
@@ -324,7 +309,10 @@ final class RaftLog implements LogStorage {
         if (entry.getType() == EntryType.ENTRY_TYPE_DATA) {
             ByteBuffer command = entry.getData().duplicate();
             ByteBuffer out = ByteBuffer.allocate(COMMAND_HEADER_BYTES + command.remaining());
-            return out.put(COMMAND).putLong(entry.getId().getTerm()).put(command).array();
+            return out.put(COMMAND)
+                    .putLong(entry.getId().getTerm())
+                    .put(command)
+                    .array();
         }
         return ByteArrays.of(OTHER, V2Encoder.INSTANCE.encode(entry));
     }

@@ -28,21 +28,13 @@ import registry.server.config.ServerConfig;
 import registry.server.raft.Consensus.FollowerProgress;
 import registry.server.raft.Consensus.Peer;
 
-/**
- * A view of the Raft configuration on this server, with methods for the leader to change the
- * membership.
- */
+/** A view of the Raft configuration on this server, with methods for the leader to change the membership. */
 public record RaftMembers(
-        ServerConfig config,
-        RaftNode node,
-        PeerId self,
-        JraftServices services,
-        RaftListener listener) {
+        ServerConfig config, RaftNode node, PeerId self, JraftServices services, RaftListener listener) {
     /**
-     * How long beyond the election timeout a leader waits for a quorum before it stops serving
-     * reads. On an overloaded host, responses may be late rather than lost, and waiting for them is
-     * faster than holding an election. A successor can be elected after the election timeout, so
-     * this is also the longest time for which both serve reads.
+     * How long beyond the election timeout a leader waits for a quorum before it stops serving reads. On an overloaded
+     * host, responses may be late rather than lost, and waiting for them is faster than holding an election. A
+     * successor can be elected after the election timeout, so this is also the longest time for which both serve reads.
      */
     private static final int STEP_DOWN_MARGIN_MILLIS = 1_000;
 
@@ -70,8 +62,7 @@ public record RaftMembers(
     }
 
     /**
-     * Returns the replication progress of all peers, or an empty list if this server is not the
-     * leader.
+     * Returns the replication progress of all peers, or an empty list if this server is not the leader.
      *
      * @param resolveNode adds the node ID, name and address to a peer
      */
@@ -88,33 +79,25 @@ public record RaftMembers(
         return progress;
     }
 
-    private FollowerProgress progressOf(
-            Peer peer, UnaryOperator<Peer> resolveNode, boolean responsive) {
+    private FollowerProgress progressOf(Peer peer, UnaryOperator<Peer> resolveNode, boolean responsive) {
         boolean isSelf = peer.id().equals(self.getIp());
-        long index =
-                isSelf
-                        ? services.storage().log().getLastLogIndex()
-                        : services.connections().lastIndexOf(peer.id());
+        long index = isSelf
+                ? services.storage().log().getLastLogIndex()
+                : services.connections().lastIndexOf(peer.id());
         long contact = 0;
         if (!isSelf) {
             RaftConnections connections = services.connections();
-            contact =
-                    connections.hasResponded(peer.id())
-                            ? connections.millisSinceLastContact(peer.id())
-                            : ReplicatedLog.NEVER;
+            contact = connections.hasResponded(peer.id())
+                    ? connections.millisSinceLastContact(peer.id())
+                    : ReplicatedLog.NEVER;
         }
         return new FollowerProgress(
-                peer.id(),
-                resolveNode.apply(peer),
-                isSelf || responsive,
-                contact,
-                termOf(index),
-                index);
+                peer.id(), resolveNode.apply(peer), isSelf || responsive, contact, termOf(index), index);
     }
 
     /**
-     * Returns the term of the entry at {@code index}, or 0 if neither the log nor the newest
-     * snapshot records that term.
+     * Returns the term of the entry at {@code index}, or 0 if neither the log nor the newest snapshot records that
+     * term.
      */
     private long termOf(long index) {
         RaftSnapshotStore.StoredSnapshot newest = services.storage().snapshots().newest();
@@ -126,17 +109,16 @@ public record RaftMembers(
     }
 
     /**
-     * Returns the Raft IDs of this server and of the voters that have responded within JRaft's
-     * leader lease timeout. That timeout is slightly shorter than the election timeout. The result
-     * is empty if this server is not the leader.
+     * Returns the Raft IDs of this server and of the voters that have responded within JRaft's leader lease timeout.
+     * That timeout is slightly shorter than the election timeout. The result is empty if this server is not the leader.
      */
     public Set<String> aliveVoters() {
         return ids(node::listAlivePeers);
     }
 
     /**
-     * Returns the index of the last log entry, which may not be on the local disk yet. Returns
-     * {@code Long.MAX_VALUE} if JRaft is stalled or stopped.
+     * Returns the index of the last log entry, which may not be on the local disk yet. Returns {@code Long.MAX_VALUE}
+     * if JRaft is stalled or stopped.
      */
     public long lastAppendedIndex() {
         return node.query(node::getLastLogIndex, Long.MAX_VALUE);
@@ -158,17 +140,14 @@ public record RaftMembers(
     }
 
     /**
-     * Returns the time since each peer last responded to this leader, by Raft ID. The time is
-     * capped at the age of the current term, because contact with earlier leaders is unknown.
+     * Returns the time since each peer last responded to this leader, by Raft ID. The time is capped at the age of the
+     * current term, because contact with earlier leaders is unknown.
      */
     public Map<String, Duration> timeSinceLastContact() {
         long termAgeMillis = services.storage().hardState().millisInTerm();
         Map<String, Duration> elapsed = new HashMap<>();
         for (Peer peer : peers()) {
-            long millis =
-                    Math.min(
-                            termAgeMillis,
-                            services.connections().millisSinceLastContact(peer.id()));
+            long millis = Math.min(termAgeMillis, services.connections().millisSinceLastContact(peer.id()));
             elapsed.put(peer.id(), Duration.ofMillis(millis));
         }
         return elapsed;
@@ -198,13 +177,12 @@ public record RaftMembers(
     }
 
     /**
-     * Returns the Raft IDs of the learners that are responsive and have nearly caught up. Only
-     * these learners can be promoted. JRaft aborts a promotion if the server needs more than an
-     * election timeout to catch up, for example because it must install a large snapshot.
+     * Returns the Raft IDs of the learners that are responsive and have nearly caught up. Only these learners can be
+     * promoted. JRaft aborts a promotion if the server needs more than an election timeout to catch up, for example
+     * because it must install a large snapshot.
      */
     public Set<String> readyLearners() {
-        long minIndex =
-                services.storage().log().getLastLogIndex() - JraftOptions.CATCH_UP_MARGIN_ENTRIES;
+        long minIndex = services.storage().log().getLastLogIndex() - JraftOptions.CATCH_UP_MARGIN_ENTRIES;
         return aliveLearners().stream()
                 .filter(id -> {
                     long lastIndex = services.connections().lastIndexOf(id);
@@ -218,21 +196,21 @@ public record RaftMembers(
     }
 
     /**
-     * Returns whether this server is the leader and a quorum has responded to a request that was
-     * sent within JRaft's lease timeout. That timeout is slightly shorter than the election
-     * timeout, so no other server can have become the leader in that time.
+     * Returns whether this server is the leader and a quorum has responded to a request that was sent within JRaft's
+     * lease timeout. That timeout is slightly shorter than the election timeout, so no other server can have become the
+     * leader in that time.
      */
     boolean holdsLease() {
         return node.query(() -> node.listAlivePeers().size() > node.listPeers().size() / 2, false);
     }
 
     /**
-     * Returns whether this server is the leader and a quorum has responded within the election
-     * timeout plus {@link #STEP_DOWN_MARGIN_MILLIS}.
+     * Returns whether this server is the leader and a quorum has responded within the election timeout plus
+     * {@link #STEP_DOWN_MARGIN_MILLIS}.
      *
-     * <p>This condition is weaker than holding the {@linkplain #holdsLease lease}. On a slow link,
-     * responses may arrive too late to renew the lease. A leader in that situation still commits
-     * writes and is not replaced, so it must also serve reads.
+     * <p>This condition is weaker than holding the {@linkplain #holdsLease lease}. On a slow link, responses may arrive
+     * too late to renew the lease. A leader in that situation still commits writes and is not replaced, so it must also
+     * serve reads.
      */
     boolean hasQuorumContact() {
         return holdsLease()
@@ -241,11 +219,10 @@ public record RaftMembers(
     }
 
     /**
-     * Returns whether JRaft's quorum check may run now. JRaft makes the leader step down after a
-     * single election timeout without a quorum, which is too soon. The check is therefore skipped
-     * while a quorum is late to respond. It resumes when a quorum responds, or after the limit of
-     * {@link #hasQuorumContact}. During election backoff, that limit is multiplied by the backoff
-     * factor.
+     * Returns whether JRaft's quorum check may run now. JRaft makes the leader step down after a single election
+     * timeout without a quorum, which is too soon. The check is therefore skipped while a quorum is late to respond. It
+     * resumes when a quorum responds, or after the limit of {@link #hasQuorumContact}. During election backoff, that
+     * limit is multiplied by the backoff factor.
      */
     boolean shouldCheckQuorum() {
         long quorumContactMillis;
@@ -260,8 +237,7 @@ public record RaftMembers(
         int timeoutMillis = config.options().electionTimeoutMillis();
         int backoffFactor = RaftTimers.factor(node.getNodeId().toString());
         return quorumContactMillis <= timeoutMillis / 2
-                || quorumContactMillis
-                        > backoffFactor * ((long) timeoutMillis + STEP_DOWN_MARGIN_MILLIS);
+                || quorumContactMillis > backoffFactor * ((long) timeoutMillis + STEP_DOWN_MARGIN_MILLIS);
     }
 
     /**
@@ -270,18 +246,15 @@ public record RaftMembers(
      * @throws IllegalStateException if this server is not the leader
      */
     private long millisSinceQuorumContact() {
-        long[] lastContactMillis =
-                node.listPeers().stream()
-                        .mapToLong(this::millisSinceLastContact)
-                        .sorted()
-                        .toArray();
+        long[] lastContactMillis = node.listPeers().stream()
+                .mapToLong(this::millisSinceLastContact)
+                .sorted()
+                .toArray();
         return lastContactMillis[lastContactMillis.length / 2];
     }
 
     private long millisSinceLastContact(PeerId voter) {
-        return voter.equals(self)
-                ? 0
-                : services.connections().millisSinceLastContact(voter.getIp());
+        return voter.equals(self) ? 0 : services.connections().millisSinceLastContact(voter.getIp());
     }
 
     /**
@@ -295,31 +268,24 @@ public record RaftMembers(
         try {
             switch (change) {
                 case MemberChange.AddLearner add -> node.addLearners(List.of(peer), done::complete);
-                case MemberChange.RemoveLearner remove ->
-                        node.removeLearners(List.of(peer), done::complete);
+                case MemberChange.RemoveLearner remove -> node.removeLearners(List.of(peer), done::complete);
                 case MemberChange.AddVoter add ->
-                        services.connections()
-                                .runWithRepliesDeferred(() -> node.addPeer(peer, done::complete));
+                    services.connections().runWithRepliesDeferred(() -> node.addPeer(peer, done::complete));
                 case MemberChange.RemoveVoter remove -> node.removePeer(peer, done::complete);
             }
         } catch (IllegalArgumentException | IllegalStateException e) {
             throw new ApiException(ApiException.Kind.INTERNAL, change + ": " + e.getMessage(), e);
         }
         var timedOut =
-                new Status(
-                        RaftError.ETIMEDOUT,
-                        "timed out waiting for the Raft configuration change to be committed");
-        Status status =
-                done.completeOnTimeout(timedOut, CHANGE_TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
+                new Status(RaftError.ETIMEDOUT, "timed out waiting for the Raft configuration change to be committed");
+        Status status = done.completeOnTimeout(timedOut, CHANGE_TIMEOUT_SECONDS, TimeUnit.SECONDS)
+                .join();
         if (!status.isOk()) {
-            throw new ApiException(
-                    ApiException.Kind.INTERNAL, change + ": " + status.getErrorMsg());
+            throw new ApiException(ApiException.Kind.INTERNAL, change + ": " + status.getErrorMsg());
         }
     }
 
-    /**
-     * Returns the feature level of this server or of a peer, or empty if the peer is not connected.
-     */
+    /** Returns the feature level of this server or of a peer, or empty if the peer is not connected. */
     public OptionalInt featureLevel(String raftId) {
         return services.connections().featureLevel(raftId);
     }
@@ -330,18 +296,15 @@ public record RaftMembers(
 
     /** Starts an election immediately. Does nothing if the first term has already started. */
     void startFirstElection() {
-        TimeoutNowRequest request =
-                TimeoutNowRequest.newBuilder()
-                        .setGroupId(JraftOptions.GROUP)
-                        .setServerId(self.toString())
-                        .setPeerId(self.toString())
-                        .setTerm(0)
-                        .build();
-        node.handleTimeoutNowRequest(
-                request,
-                new RpcRequestClosure(null) {
-                    @Override
-                    public void sendResponse(Message response) {}
-                });
+        TimeoutNowRequest request = TimeoutNowRequest.newBuilder()
+                .setGroupId(JraftOptions.GROUP)
+                .setServerId(self.toString())
+                .setPeerId(self.toString())
+                .setTerm(0)
+                .build();
+        node.handleTimeoutNowRequest(request, new RpcRequestClosure(null) {
+            @Override
+            public void sendResponse(Message response) {}
+        });
     }
 }

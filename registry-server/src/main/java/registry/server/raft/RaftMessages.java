@@ -9,26 +9,22 @@ import registry.common.util.ByteArrays;
 
 /** The wire encoding of JRaft's messages, each of which is identified by a type number. */
 final class RaftMessages {
-    /**
-     * The message types. The list index is the type number on the wire, so new types must be
-     * appended.
-     */
-    private static final List<Message> TYPES =
-            List.of(
-                    RpcRequests.ErrorResponse.getDefaultInstance(),
-                    RpcRequests.PingRequest.getDefaultInstance(),
-                    RpcRequests.RequestVoteRequest.getDefaultInstance(),
-                    RpcRequests.RequestVoteResponse.getDefaultInstance(),
-                    RpcRequests.AppendEntriesRequest.getDefaultInstance(),
-                    RpcRequests.AppendEntriesResponse.getDefaultInstance(),
-                    RpcRequests.InstallSnapshotRequest.getDefaultInstance(),
-                    RpcRequests.InstallSnapshotResponse.getDefaultInstance(),
-                    RpcRequests.TimeoutNowRequest.getDefaultInstance(),
-                    RpcRequests.TimeoutNowResponse.getDefaultInstance(),
-                    RpcRequests.GetFileRequest.getDefaultInstance(),
-                    RpcRequests.GetFileResponse.getDefaultInstance(),
-                    RpcRequests.ReadIndexRequest.getDefaultInstance(),
-                    RpcRequests.ReadIndexResponse.getDefaultInstance());
+    /** The message types. The list index is the type number on the wire, so new types must be appended. */
+    private static final List<Message> TYPES = List.of(
+            RpcRequests.ErrorResponse.getDefaultInstance(),
+            RpcRequests.PingRequest.getDefaultInstance(),
+            RpcRequests.RequestVoteRequest.getDefaultInstance(),
+            RpcRequests.RequestVoteResponse.getDefaultInstance(),
+            RpcRequests.AppendEntriesRequest.getDefaultInstance(),
+            RpcRequests.AppendEntriesResponse.getDefaultInstance(),
+            RpcRequests.InstallSnapshotRequest.getDefaultInstance(),
+            RpcRequests.InstallSnapshotResponse.getDefaultInstance(),
+            RpcRequests.TimeoutNowRequest.getDefaultInstance(),
+            RpcRequests.TimeoutNowResponse.getDefaultInstance(),
+            RpcRequests.GetFileRequest.getDefaultInstance(),
+            RpcRequests.GetFileResponse.getDefaultInstance(),
+            RpcRequests.ReadIndexRequest.getDefaultInstance(),
+            RpcRequests.ReadIndexResponse.getDefaultInstance());
 
     private RaftMessages() {}
 
@@ -49,8 +45,8 @@ final class RaftMessages {
     }
 
     /**
-     * Encodes a reply with its type number as a prefix. The receiver cannot infer the type from the
-     * request, because any request may get an error response.
+     * Encodes a reply with its type number as a prefix. The receiver cannot infer the type from the request, because
+     * any request may get an error response.
      */
     static byte[] encodeReply(Message reply) {
         return ByteArrays.of(typeNumber(reply), reply.toByteArray());

@@ -15,17 +15,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * A JRaft node whose status can be read while its disk hangs.
  *
- * <p>JRaft holds the node's write lock while it syncs a new term or vote, and its getters wait for
- * that lock. Every request calls a getter to look up the leader. Without a lock timeout, an
- * election would therefore block all requests on a server with a hung disk, including the updates
- * of its own health checks.
+ * <p>JRaft holds the node's write lock while it syncs a new term or vote, and its getters wait for that lock. Every
+ * request calls a getter to look up the leader. Without a lock timeout, an election would therefore block all requests
+ * on a server with a hung disk, including the updates of its own health checks.
  */
 final class RaftNode extends NodeImpl {
     private static final long LOCK_TIMEOUT_MILLIS = 1_000;
 
     /**
-     * Whether the last attempt to take JRaft's read lock on this node failed. While this is true,
-     * further attempts do not wait for the lock.
+     * Whether the last attempt to take JRaft's read lock on this node failed. While this is true, further attempts do
+     * not wait for the lock.
      */
     private volatile boolean stalled;
 
@@ -36,8 +35,8 @@ final class RaftNode extends NodeImpl {
     /**
      * Creates a node.
      *
-     * @param hasAppliedEarlierTerms whether this node leads and has applied all entries of earlier
-     *     terms; must not block
+     * @param hasAppliedEarlierTerms whether this node leads and has applied all entries of earlier terms; must not
+     *     block
      */
     RaftNode(String group, PeerId self, BooleanSupplier hasAppliedEarlierTerms) {
         super(group, self);
@@ -45,38 +44,31 @@ final class RaftNode extends NodeImpl {
     }
 
     /**
-     * Completes the leader's own reads as soon as a quorum has confirmed its leadership, as Consul
-     * does. The leader acknowledges a write only after applying it, so these reads need not wait
-     * for a slow command, such as a restore.
+     * Completes the leader's own reads as soon as a quorum has confirmed its leadership, as Consul does. The leader
+     * acknowledges a write only after applying it, so these reads need not wait for a slow command, such as a restore.
      */
     @Override
-    public void handleReadIndexRequest(
-            ReadIndexRequest request, RpcResponseClosure<ReadIndexResponse> done) {
+    public void handleReadIndexRequest(ReadIndexRequest request, RpcResponseClosure<ReadIndexResponse> done) {
         boolean isFromFollower = request.hasPeerId();
-        super.handleReadIndexRequest(
-                request,
-                new RpcResponseClosure<>() {
-                    @Override
-                    public void setResponse(ReadIndexResponse response) {
-                        boolean isCurrent =
-                                !isFromFollower && hasAppliedEarlierTerms.getAsBoolean();
-                        done.setResponse(
-                                isCurrent ? response.toBuilder().setIndex(0).build() : response);
-                    }
+        super.handleReadIndexRequest(request, new RpcResponseClosure<>() {
+            @Override
+            public void setResponse(ReadIndexResponse response) {
+                boolean isCurrent = !isFromFollower && hasAppliedEarlierTerms.getAsBoolean();
+                done.setResponse(isCurrent ? response.toBuilder().setIndex(0).build() : response);
+            }
 
-                    @Override
-                    public void run(Status status) {
-                        done.run(status);
-                    }
-                });
+            @Override
+            public void run(Status status) {
+                done.run(status);
+            }
+        });
     }
 
     /**
      * Calls a getter of this node.
      *
-     * @param fallback the value to return if the node is stalled or the getter throws {@code
-     *     IllegalStateException}. Getters throw that exception if the node has stopped, and some
-     *     also if it is not the leader.
+     * @param fallback the value to return if the node is stalled or the getter throws {@code IllegalStateException}.
+     *     Getters throw that exception if the node has stopped, and some also if it is not the leader.
      */
     <T extends @Nullable Object> T query(Supplier<T> getter, T fallback) {
         if (!tryReadLock()) {
@@ -91,18 +83,12 @@ final class RaftNode extends NodeImpl {
         }
     }
 
-    /**
-     * Returns whether an attempt to take the node lock has timed out and the lock is still
-     * unavailable.
-     */
+    /** Returns whether an attempt to take the node lock has timed out and the lock is still unavailable. */
     boolean isStalled() {
         return stalled && query(() -> false, true);
     }
 
-    /**
-     * Returns the current Raft configuration, or the last one that was read if this node is stalled
-     * or stopped.
-     */
+    /** Returns the current Raft configuration, or the last one that was read if this node is stalled or stopped. */
     Configuration knownConfiguration() {
         Configuration current = this.<@Nullable Configuration>query(this::getCurrentConf, null);
         if (current == null) {
@@ -114,8 +100,7 @@ final class RaftNode extends NodeImpl {
 
     private boolean tryReadLock() {
         try {
-            boolean locked =
-                    readLock.tryLock(stalled ? 0 : LOCK_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+            boolean locked = readLock.tryLock(stalled ? 0 : LOCK_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
             if (stalled == locked) {
                 stalled = !locked;
             }

@@ -31,9 +31,8 @@ import registry.common.os.PrivateFiles;
 import registry.server.storage.DamagedDatabaseException;
 
 /**
- * Storage for the two newest snapshots, in files named {@code INDEX-TERM.snapshot}. The log entries
- * after the older snapshot are retained, so the state can be rebuilt if the newer snapshot is
- * damaged.
+ * Storage for the two newest snapshots, in files named {@code INDEX-TERM.snapshot}. The log entries after the older
+ * snapshot are retained, so the state can be rebuilt if the newer snapshot is damaged.
  */
 final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
     private static final Logger log = LoggerFactory.getLogger(RaftSnapshotStore.class);
@@ -63,8 +62,8 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
      * Opens the snapshot directory and finds the newest valid snapshot.
      *
      * @param isNew whether this server's Raft ID has just been generated
-     * @throws IOException if entries are missing between that snapshot and the log, or if a new
-     *     server already has snapshots
+     * @throws IOException if entries are missing between that snapshot and the log, or if a new server already has
+     *     snapshots
      */
     static RaftSnapshotStore open(Path dir, RaftLog raftLog, Supplier<String> raftId, boolean isNew)
             throws IOException {
@@ -90,10 +89,7 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
             SnapshotMeta meta = SnapshotFile.verify(file);
             return new StoredSnapshot(file, meta, Files.size(file));
         } catch (IOException e) {
-            log.error(
-                    "skipping damaged snapshot: file={} error=\"{}\"",
-                    file,
-                    DurableFiles.reason(e));
+            log.error("skipping damaged snapshot: file={} error=\"{}\"", file, DurableFiles.reason(e));
             damaged.add(file);
             return null;
         }
@@ -102,18 +98,14 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
     private void verifyNoGapBeforeLog(List<Path> damaged, boolean isNew) throws IOException {
         StoredSnapshot saved = newest;
         if (isNew && (saved != null || !damaged.isEmpty())) {
-            throw new DamagedDatabaseException(
-                    "found snapshots in \"%s\", but the Raft log is missing".formatted(dir));
+            throw new DamagedDatabaseException("found snapshots in \"%s\", but the Raft log is missing".formatted(dir));
         }
         long snapshotIndex = saved == null ? 0 : saved.index();
         if (raftLog.getFirstLogIndex() > snapshotIndex + 1) {
             String detail =
-                    damaged.isEmpty()
-                            ? "; snapshot directory: \"" + dir + "\""
-                            : "; damaged snapshots: " + damaged;
+                    damaged.isEmpty() ? "; snapshot directory: \"" + dir + "\"" : "; damaged snapshots: " + damaged;
             throw new DamagedDatabaseException(
-                    ("the Raft log starts at entry %d, but no valid snapshot covers the "
-                                    + "earlier entries%s")
+                    ("the Raft log starts at entry %d, but no valid snapshot covers the " + "earlier entries%s")
                             .formatted(raftLog.getFirstLogIndex(), detail));
         }
     }
@@ -137,7 +129,8 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
         newest = null;
     }
 
-    @Nullable StoredSnapshot newest() {
+    @Nullable
+    StoredSnapshot newest() {
         return newest;
     }
 
@@ -162,15 +155,13 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
 
     @Override
     public @Nullable SnapshotReader copyFrom(String uri, SnapshotCopierOptions options) {
-        throw new UnsupportedOperationException(
-                "synchronous copy is not supported; use startToCopyFrom");
+        throw new UnsupportedOperationException("synchronous copy is not supported; use startToCopyFrom");
     }
 
     @Override
     public SnapshotCopier startToCopyFrom(String uri, SnapshotCopierOptions options) {
         SnapshotDownloader downloader =
-                new SnapshotDownloader(
-                        uri, options, dir.resolve("fetching"), this::installDownloaded);
+                new SnapshotDownloader(uri, options, dir.resolve("fetching"), this::installDownloaded);
         downloader.start();
         return downloader;
     }
@@ -195,8 +186,8 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
     }
 
     /**
-     * Deletes all snapshot files except the two given ones. This process has verified or written
-     * both of them, so a damaged file is never kept in place of a valid one.
+     * Deletes all snapshot files except the two given ones. This process has verified or written both of them, so a
+     * damaged file is never kept in place of a valid one.
      */
     private void prune(StoredSnapshot newer, @Nullable StoredSnapshot older) throws IOException {
         for (Path file : files(dir)) {
@@ -211,8 +202,8 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
         private long bytes;
 
         /**
-         * Writes the state to a temporary file, syncs the file, and returns its size in bytes. The
-         * snapshot takes effect in {@link #close()}.
+         * Writes the state to a temporary file, syncs the file, and returns its size in bytes. The snapshot takes
+         * effect in {@link #close()}.
          */
         long write(StateMachine.Snapshot state) throws IOException {
             bytes = SnapshotFile.write(file, getCurrentMeta(), state);
@@ -289,16 +280,14 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
 
         @Override
         public String generateURIForCopy() {
-            var file =
-                    new LocalDirReader(dir.toString()) {
-                        @Override
-                        public int readFile(
-                                ByteBufferCollector into, String name, long offset, long maxBytes)
-                                throws IOException, RetryAgainException {
-                            String fileName = saved.file().getFileName().toString();
-                            return readFileWithMeta(into, fileName, null, offset, maxBytes);
-                        }
-                    };
+            var file = new LocalDirReader(dir.toString()) {
+                @Override
+                public int readFile(ByteBufferCollector into, String name, long offset, long maxBytes)
+                        throws IOException, RetryAgainException {
+                    String fileName = saved.file().getFileName().toString();
+                    return readFileWithMeta(into, fileName, null, offset, maxBytes);
+                }
+            };
             readerId = FileService.getInstance().addReader(file);
             return SnapshotDownloader.uri(raftId.get(), readerId);
         }

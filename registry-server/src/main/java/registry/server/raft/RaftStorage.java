@@ -24,13 +24,12 @@ import registry.server.storage.NodeStore;
 import registry.server.storage.RowBackups;
 
 /**
- * The durable Raft state of a server: the log, the {@link HardState}, the snapshots, and the
- * cluster membership data in the {@code meta} column family.
+ * The durable Raft state of a server: the log, the {@link HardState}, the snapshots, and the cluster membership data in
+ * the {@code meta} column family.
  *
- * <p>The Raft ID is random, and is generated together with the log. A server whose disk was wiped
- * therefore returns as a different Raft peer and cannot vote twice in a term. The node ID is stored
- * with the Raft ID, so that a cloned disk is recognized. The cluster ID keeps separate clusters
- * from merging.
+ * <p>The Raft ID is random, and is generated together with the log. A server whose disk was wiped therefore returns as
+ * a different Raft peer and cannot vote twice in a term. The node ID is stored with the Raft ID, so that a cloned disk
+ * is recognized. The cluster ID keeps separate clusters from merging.
  */
 public final class RaftStorage {
     private static final Logger log = LoggerFactory.getLogger(RaftStorage.class);
@@ -48,8 +47,7 @@ public final class RaftStorage {
     /** The file that keeps a server from starting, relative to the data directory. */
     private static final String DIVERGED = "raft/diverged";
 
-    private static final DateTimeFormatter TIMESTAMP =
-            DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss-SSS");
+    private static final DateTimeFormatter TIMESTAMP = DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss-SSS");
 
     private final NodeStore store;
     private final Path dataDir;
@@ -64,14 +62,12 @@ public final class RaftStorage {
     private volatile boolean provisional;
 
     /**
-     * Opens the log and the newest valid snapshot. If this server has no Raft ID yet, generates one
-     * and syncs it to disk before returning. The ID must be durable because other servers may use
-     * it to bootstrap a cluster. A server without Raft data also gets a new ID if its node ID has
-     * changed.
+     * Opens the log and the newest valid snapshot. If this server has no Raft ID yet, generates one and syncs it to
+     * disk before returning. The ID must be durable because other servers may use it to bootstrap a cluster. A server
+     * without Raft data also gets a new ID if its node ID has changed.
      *
      * @param store the database, which the caller remains responsible for closing
-     * @throws DamagedDatabaseException if log entries, a required snapshot or the Raft ID are
-     *     missing
+     * @throws DamagedDatabaseException if log entries, a required snapshot or the Raft ID are missing
      * @throws IOException if {@link #markDiverged} was called and no operator has intervened
      */
     public RaftStorage(NodeStore store, Path dataDir, String nodeId) throws IOException {
@@ -85,8 +81,7 @@ public final class RaftStorage {
         this.raftLog = new RaftLog(store);
         loadMeta();
         if (raftId.isEmpty() && !raftLog.isEmpty()) {
-            throw new DamagedDatabaseException(
-                    "found a Raft log, but the server's Raft ID is missing");
+            throw new DamagedDatabaseException("found a Raft log, but the server's Raft ID is missing");
         }
         Path directory = dataDir.resolve(RaftSnapshotStore.DIRECTORY);
         this.snapshots = RaftSnapshotStore.open(directory, raftLog, this::raftId, raftId.isEmpty());
@@ -152,16 +147,16 @@ public final class RaftStorage {
     }
 
     /**
-     * Returns the cluster ID that is stored in the given backup rows, or empty if there is none.
-     * Used when the database itself is damaged.
+     * Returns the cluster ID that is stored in the given backup rows, or empty if there is none. Used when the database
+     * itself is damaged.
      */
     public static Optional<String> clusterId(List<RowBackups.Row> backups) {
         return findBackup(backups, CLUSTER_ID).filter(id -> !id.isEmpty());
     }
 
     /**
-     * Returns whether the given backup rows record that the server has Raft peers, or empty if that
-     * was never backed up. Used when the database itself is damaged.
+     * Returns whether the given backup rows record that the server has Raft peers, or empty if that was never backed
+     * up. Used when the database itself is damaged.
      */
     public static Optional<Boolean> hasPeers(List<RowBackups.Row> backups) {
         return findBackup(backups, HAS_PEERS).map(value -> !value.isEmpty());
@@ -177,24 +172,24 @@ public final class RaftStorage {
     }
 
     /**
-     * Returns the ID of the cluster that this server belongs to or has voted to bootstrap, or an
-     * empty string if there is none.
+     * Returns the ID of the cluster that this server belongs to or has voted to bootstrap, or an empty string if there
+     * is none.
      */
     public String clusterId() {
         return clusterId;
     }
 
     /**
-     * Returns the Raft IDs of the initial voters named in this server's bootstrap vote. The list is
-     * empty if this server did not take part in bootstrapping its current cluster.
+     * Returns the Raft IDs of the initial voters named in this server's bootstrap vote. The list is empty if this
+     * server did not take part in bootstrapping its current cluster.
      */
     public List<String> initialVoters() {
         return initialVoters;
     }
 
     /**
-     * Returns whether this server has log entries or a snapshot. If so, JRaft takes its
-     * configuration from that data instead of from the initial voters.
+     * Returns whether this server has log entries or a snapshot. If so, JRaft takes its configuration from that data
+     * instead of from the initial voters.
      */
     public boolean hasHistory() {
         return !raftLog.isEmpty() || snapshots.newest() != null;
@@ -214,18 +209,16 @@ public final class RaftStorage {
      * Durably assigns this server to a cluster. A cluster with a single initial voter starts as
      * {@linkplain #isProvisional provisional}.
      *
-     * @param voters the Raft IDs of the initial voters, or an empty list when joining an existing
-     *     cluster
+     * @param voters the Raft IDs of the initial voters, or an empty list when joining an existing cluster
      */
     public void bind(String cluster, List<String> voters) {
-        writeMeta(
-                Map.of(
-                        CLUSTER_ID,
-                        cluster,
-                        INITIAL_VOTERS,
-                        String.join(",", voters),
-                        PROVISIONAL,
-                        voters.size() == 1 ? "true" : ""));
+        writeMeta(Map.of(
+                CLUSTER_ID,
+                cluster,
+                INITIAL_VOTERS,
+                String.join(",", voters),
+                PROVISIONAL,
+                voters.size() == 1 ? "true" : ""));
         backUpRow(CLUSTER_ID, cluster);
     }
 
@@ -242,14 +235,12 @@ public final class RaftStorage {
     /** Reads the stored notes. */
     public ClusterNotes notes() {
         String json = readMeta(NOTES);
-        return json.isEmpty()
-                ? ClusterNotes.NONE
-                : Json.read(json.getBytes(UTF_8), ClusterNotes.class);
+        return json.isEmpty() ? ClusterNotes.NONE : Json.read(json.getBytes(UTF_8), ClusterNotes.class);
     }
 
     /**
-     * Durably stores the notes. Also backs up the cluster ID and {@code hasPeers} outside the
-     * database, for use if the database is damaged.
+     * Durably stores the notes. Also backs up the cluster ID and {@code hasPeers} outside the database, for use if the
+     * database is damaged.
      */
     public void saveNotes(ClusterNotes notes, boolean hasPeers) {
         String peers = hasPeers ? "true" : "";
@@ -260,27 +251,24 @@ public final class RaftStorage {
     }
 
     /**
-     * Atomically makes this server the only voter of a new cluster, under a new Raft ID. The server
-     * keeps its state and all log entries, including uncommitted ones. JRaft must not be running.
+     * Atomically makes this server the only voter of a new cluster, under a new Raft ID. The server keeps its state and
+     * all log entries, including uncommitted ones. JRaft must not be running.
      */
     public void recoverAsSoleVoter(String cluster, ClusterNotes notes) {
         Map<String, String> rows = newInstallation(cluster, notes);
-        raftLog.appendSoleVoterConfiguration(
-                rows.getOrDefault(RAFT_ID, ""), hardState.getTerm(), rows);
+        raftLog.appendSoleVoterConfiguration(rows.getOrDefault(RAFT_ID, ""), hardState.getTerm(), rows);
         loadMeta();
         saveNotes(notes, false);
     }
 
     /**
-     * Moves the Raft data into a new subdirectory, and makes this an empty server of a cluster with
-     * a new Raft ID. The term is kept, so that it never decreases within a process. JRaft must not
-     * be running.
+     * Moves the Raft data into a new subdirectory, and makes this an empty server of a cluster with a new Raft ID. The
+     * term is kept, so that it never decreases within a process. JRaft must not be running.
      *
      * @return the subdirectory, which is a data directory of its own
      */
     public Path setAside(String cluster) throws IOException {
-        Path archive =
-                dataDir.resolve("set-aside-" + TIMESTAMP.format(LocalDateTime.now(ZoneOffset.UTC)));
+        Path archive = dataDir.resolve("set-aside-" + TIMESTAMP.format(LocalDateTime.now(ZoneOffset.UTC)));
         store.copyTo(archive);
         // Move the snapshots first. After a crash, a snapshot without its log would count as data
         // of the new cluster, whereas a log without its snapshot is detected as damage.
@@ -315,10 +303,7 @@ public final class RaftStorage {
                 .formatted(conflict, dataDir, dataDir.resolve(DIVERGED));
     }
 
-    /**
-     * Stops the process immediately after an unrecoverable error, and reports the reason and cause
-     * to the operator.
-     */
+    /** Stops the process immediately after an unrecoverable error, and reports the reason and cause to the operator. */
     public void halt(String reason, Throwable cause) {
         String advice = cause instanceof OutOfMemoryError ? ": " + HeapMonitor.ADVICE : "";
         System.err.println("==> stopping server immediately: " + reason + ": " + cause + advice);

@@ -16,25 +16,22 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /**
- * A timer factory that runs all JRaft timers on three threads, one of which sends heartbeats.
- * JRaft's default uses four timer wheels that tick every millisecond, and a pool of three threads
- * per CPU (at most 20).
+ * A timer factory that runs all JRaft timers on three threads, one of which sends heartbeats. JRaft's default uses four
+ * timer wheels that tick every millisecond, and a pool of three threads per CPU (at most 20).
  *
- * <p>The election, vote and step-down timers are scaled by {@link ElectionBackoff}. The leader's
- * quorum check can also be postponed, because JRaft would step down after even a brief loss of
- * contact. Both delays are safe: a leader without a quorum cannot commit writes or serve consistent
- * reads.
+ * <p>The election, vote and step-down timers are scaled by {@link ElectionBackoff}. The leader's quorum check can also
+ * be postponed, because JRaft would step down after even a brief loss of contact. Both delays are safe: a leader
+ * without a quorum cannot commit writes or serve consistent reads.
  */
 @SPI(name = "registry", priority = 100)
 public final class RaftTimers implements RaftTimerFactory {
-    private static final Timer POOL =
-            new DefaultTimer(2, "raft-timer-") {
-                // Does nothing, because the pool is shared by all nodes in the process.
-                @Override
-                public Set<Timeout> stop() {
-                    return Set.of();
-                }
-            };
+    private static final Timer POOL = new DefaultTimer(2, "raft-timer-") {
+        // Does nothing, because the pool is shared by all nodes in the process.
+        @Override
+        public Set<Timeout> stop() {
+            return Set.of();
+        }
+    };
 
     private static final Scheduler HEARTBEATS = new HeartbeatScheduler();
 
@@ -42,18 +39,14 @@ public final class RaftTimers implements RaftTimerFactory {
 
     private static final Map<String, ElectionBackoff> BACKOFFS = new ConcurrentHashMap<>();
 
-    /**
-     * The condition that must be true before a node runs its quorum check. The map is keyed by
-     * JRaft node ID.
-     */
-    private static final Map<String, BooleanSupplier> QUORUM_CHECK_CONDITIONS =
-            new ConcurrentHashMap<>();
+    /** The condition that must be true before a node runs its quorum check. The map is keyed by JRaft node ID. */
+    private static final Map<String, BooleanSupplier> QUORUM_CHECK_CONDITIONS = new ConcurrentHashMap<>();
 
     /**
      * Sets up the timers of a node that is about to start.
      *
-     * @param condition postpones the quorum check while it is false. That check makes a leader step
-     *     down if it has lost contact with a quorum.
+     * @param condition postpones the quorum check while it is false. That check makes a leader step down if it has lost
+     *     contact with a quorum.
      */
     static void register(String name, int electionTimeoutMillis, BooleanSupplier condition) {
         BACKOFFS.put(name, new ElectionBackoff(electionTimeoutMillis));
@@ -81,8 +74,7 @@ public final class RaftTimers implements RaftTimerFactory {
     }
 
     /**
-     * Extracts the node name from a timer name such as {@code JRaft-VoteTimer-NODE}. Returns any
-     * other name unchanged.
+     * Extracts the node name from a timer name such as {@code JRaft-VoteTimer-NODE}. Returns any other name unchanged.
      */
     private static String nodeName(String name) {
         int prefixIndex = name.indexOf(NODE_NAME_PREFIX);
@@ -102,13 +94,10 @@ public final class RaftTimers implements RaftTimerFactory {
     @Override
     public Timer getStepDownTimer(boolean shared, String name) {
         String node = nodeName(name);
-        return new BackoffTimer(
-                backoffFor(name),
-                false,
-                () -> {
-                    BooleanSupplier condition = QUORUM_CHECK_CONDITIONS.get(node);
-                    return condition == null || condition.getAsBoolean();
-                });
+        return new BackoffTimer(backoffFor(name), false, () -> {
+            BooleanSupplier condition = QUORUM_CHECK_CONDITIONS.get(node);
+            return condition == null || condition.getAsBoolean();
+        });
     }
 
     @Override
@@ -134,17 +123,15 @@ public final class RaftTimers implements RaftTimerFactory {
     /**
      * A timer whose delays are multiplied by the election backoff factor.
      *
-     * @param firesOnFailedElection whether this timer fires only when an election has ended without
-     *     a leader
-     * @param shouldRun a condition that is checked when the timer fires. If it is false, the timer
-     *     is restarted instead of running the task.
+     * @param firesOnFailedElection whether this timer fires only when an election has ended without a leader
+     * @param shouldRun a condition that is checked when the timer fires. If it is false, the timer is restarted instead
+     *     of running the task.
      */
-    private record BackoffTimer(
-            ElectionBackoff backoff, boolean firesOnFailedElection, BooleanSupplier shouldRun)
+    private record BackoffTimer(ElectionBackoff backoff, boolean firesOnFailedElection, BooleanSupplier shouldRun)
             implements Timer {
         /**
-         * Schedules a task. If {@code shouldRun} is false when the timer fires, the task is
-         * scheduled again. The returned handle cannot cancel the rescheduled task.
+         * Schedules a task. If {@code shouldRun} is false when the timer fires, the task is scheduled again. The
+         * returned handle cannot cancel the rescheduled task.
          */
         @Override
         public Timeout newTimeout(TimerTask task, long delay, TimeUnit unit) {
@@ -179,8 +166,8 @@ public final class RaftTimers implements RaftTimerFactory {
         }
 
         /**
-         * Schedules a command, and adjusts its delay by up to 25% to align it with other commands.
-         * As a result, heartbeats to several followers are sent together.
+         * Schedules a command, and adjusts its delay by up to 25% to align it with other commands. As a result,
+         * heartbeats to several followers are sent together.
          */
         @Override
         public ScheduledFuture<?> schedule(Runnable command, long delay, TimeUnit unit) {

@@ -5,23 +5,21 @@ import java.util.concurrent.CompletableFuture;
 import registry.rpc.Freshness;
 
 /**
- * A replicated log of opaque commands. An acknowledged command survives crashes, and all servers
- * apply the same commands in the same order.
+ * A replicated log of opaque commands. An acknowledged command survives crashes, and all servers apply the same
+ * commands in the same order.
  */
 public interface ReplicatedLog {
     /** The {@link #lastContactMillis} value of a server that has not caught up since it started. */
     long NEVER = Freshness.NEVER;
 
     /**
-     * Proposes a command. Once a quorum has the command on disk and this server has applied it, the
-     * future completes on the state machine thread with the result of {@link StateMachine#apply}.
+     * Proposes a command. Once a quorum has the command on disk and this server has applied it, the future completes on
+     * the state machine thread with the result of {@link StateMachine#apply}.
      *
-     * <p>Otherwise the future fails with an {@link registry.api.ApiException} of one of these
-     * kinds:
+     * <p>Otherwise the future fails with an {@link registry.api.ApiException} of one of these kinds:
      *
      * <ul>
-     *   <li>{@code NO_LEADER} if this server is not the leader or has not yet applied all entries
-     *       of earlier terms
+     *   <li>{@code NO_LEADER} if this server is not the leader or has not yet applied all entries of earlier terms
      *   <li>{@code OVERLOADED} if the proposal queue is full
      *   <li>{@code TOO_LARGE} if the command exceeds the size limit
      *   <li>{@code UNKNOWN} if the command may or may not have been applied
@@ -30,15 +28,15 @@ public interface ReplicatedLog {
     CompletableFuture<Object> propose(byte[] command);
 
     /**
-     * Runs Raft's read index protocol. The returned future completes when the local state contains
-     * every write that was acknowledged before this call. On the leader, a read that follows is
-     * linearizable. A follower can be ahead of the leader, because it may apply a command first.
+     * Runs Raft's read index protocol. The returned future completes when the local state contains every write that was
+     * acknowledged before this call. On the leader, a read that follows is linearizable. A follower can be ahead of the
+     * leader, because it may apply a command first.
      */
     CompletableFuture<Void> readIndex();
 
     /**
-     * Returns whether this server is the leader, has applied an entry of its current term, and has
-     * heard from a quorum within three election timeouts.
+     * Returns whether this server is the leader, has applied an entry of its current term, and has heard from a quorum
+     * within three election timeouts.
      */
     boolean isReadyLeader();
 
@@ -52,10 +50,10 @@ public interface ReplicatedLog {
     Optional<String> leaderAddress();
 
     /**
-     * Returns an upper bound for the age of the local state, in milliseconds. The bound applies to
-     * any state that is read after this call. The result is 0 on a leader that has heard from a
-     * quorum within JRaft's lease timeout, which is slightly shorter than the election timeout. It
-     * is {@link #NEVER} until this process has caught up with a leader.
+     * Returns an upper bound for the age of the local state, in milliseconds. The bound applies to any state that is
+     * read after this call. The result is 0 on a leader that has heard from a quorum within JRaft's lease timeout,
+     * which is slightly shorter than the election timeout. It is {@link #NEVER} until this process has caught up with a
+     * leader.
      */
     long lastContactMillis();
 }

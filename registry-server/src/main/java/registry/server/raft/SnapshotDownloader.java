@@ -15,8 +15,8 @@ import org.apache.commons.io.function.IOFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A download of a peer's snapshot. The download runs on a dedicated thread, and the file is synced
- * and verified before it is installed.
+ * A download of a peer's snapshot. The download runs on a dedicated thread, and the file is synced and verified before
+ * it is installed.
  */
 final class SnapshotDownloader extends SnapshotCopier {
     private final String uri;
@@ -29,10 +29,7 @@ final class SnapshotDownloader extends SnapshotCopier {
     private volatile @Nullable SnapshotReader reader;
 
     SnapshotDownloader(
-            String uri,
-            SnapshotCopierOptions options,
-            Path file,
-            IOFunction<Path, SnapshotReader> installer) {
+            String uri, SnapshotCopierOptions options, Path file, IOFunction<Path, SnapshotReader> installer) {
         // JRaft requires a port after the Raft ID.
         this.uri = uri.replaceFirst("/([0-9]+)$", ":" + JraftNode.NO_PORT + "/$1");
         this.options = options;
@@ -57,11 +54,9 @@ final class SnapshotDownloader extends SnapshotCopier {
         var copier = new RemoteFileCopier();
         try {
             if (!copier.init(uri, null, options)) {
-                throw new IOException(
-                        "failed to connect to the server that provides the snapshot: " + uri);
+                throw new IOException("failed to connect to the server that provides the snapshot: " + uri);
             }
-            try (Session copy =
-                    copier.startCopyToFile("snapshot", file.toString(), new CopyOptions())) {
+            try (Session copy = copier.startCopyToFile("snapshot", file.toString(), new CopyOptions())) {
                 copy.join();
                 if (!copy.status().isOk()) {
                     throw new IOException(copy.status().getErrorMsg());

@@ -23,8 +23,8 @@ import org.apache.commons.io.input.BoundedInputStream;
 import registry.common.util.ByteArrays;
 
 /**
- * The file format of a Raft snapshot: a magic number, the metadata length, the metadata (last
- * index, term and Raft configuration), the state, and a CRC32C of all preceding bytes.
+ * The file format of a Raft snapshot: a magic number, the metadata length, the metadata (last index, term and Raft
+ * configuration), the state, and a CRC32C of all preceding bytes.
  */
 public final class SnapshotFile {
     private static final byte[] MAGIC = {'r', 'e', 'g', 's', 'n', 'a', 'p', 1};
@@ -35,23 +35,16 @@ public final class SnapshotFile {
     private SnapshotFile() {}
 
     /**
-     * Writes and syncs a snapshot file, and returns its size in bytes. The caller must rename the
-     * file and sync the directory.
+     * Writes and syncs a snapshot file, and returns its size in bytes. The caller must rename the file and sync the
+     * directory.
      */
-    static long write(Path file, SnapshotMeta meta, StateMachine.Snapshot state)
-            throws IOException {
+    static long write(Path file, SnapshotMeta meta, StateMachine.Snapshot state) throws IOException {
         CRC32C checksum = new CRC32C();
-        try (var channel =
-                FileChannel.open(
-                        file,
-                        StandardOpenOption.CREATE,
-                        StandardOpenOption.WRITE,
-                        StandardOpenOption.TRUNCATE_EXISTING)) {
+        try (var channel = FileChannel.open(
+                file, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
             OutputStream raw = Channels.newOutputStream(channel);
-            DataOutputStream out =
-                    new DataOutputStream(
-                            new BufferedOutputStream(
-                                    new CheckedOutputStream(raw, checksum), BUFFER_BYTES));
+            DataOutputStream out = new DataOutputStream(
+                    new BufferedOutputStream(new CheckedOutputStream(raw, checksum), BUFFER_BYTES));
             byte[] metaBytes = meta.toByteArray();
             out.write(MAGIC);
             out.writeInt(metaBytes.length);
@@ -84,8 +77,8 @@ public final class SnapshotFile {
     }
 
     /**
-     * Returns whether a file starts with the magic number of a Raft snapshot. Returns false for an
-     * archive created by {@code registry snapshot save}.
+     * Returns whether a file starts with the magic number of a Raft snapshot. Returns false for an archive created by
+     * {@code registry snapshot save}.
      */
     public static boolean isSnapshotFile(Path file) throws IOException {
         if (!Files.isRegularFile(file)) {
@@ -119,8 +112,8 @@ public final class SnapshotFile {
     }
 
     /**
-     * Opens a stream of the state in a snapshot file, without the metadata and the checksum. Does
-     * not verify the checksum.
+     * Opens a stream of the state in a snapshot file, without the metadata and the checksum. Does not verify the
+     * checksum.
      */
     static InputStream openState(Path file) throws IOException {
         InputStream state = withoutChecksum(file, Files.newInputStream(file));
@@ -136,7 +129,10 @@ public final class SnapshotFile {
 
     private static InputStream withoutChecksum(Path file, InputStream in) throws IOException {
         long length = Math.max(0, Files.size(file) - CHECKSUM_BYTES);
-        return BoundedInputStream.builder().setInputStream(in).setMaxCount(length).get();
+        return BoundedInputStream.builder()
+                .setInputStream(in)
+                .setMaxCount(length)
+                .get();
     }
 
     private static SnapshotMeta readMeta(DataInputStream in) throws IOException {
@@ -147,8 +143,7 @@ public final class SnapshotFile {
         int length = in.readInt();
         if (length < 0 || length > MAX_META_BYTES) {
             throw new IOException(
-                    "invalid snapshot metadata length: %d bytes, expected 0 to %d"
-                            .formatted(length, MAX_META_BYTES));
+                    "invalid snapshot metadata length: %d bytes, expected 0 to %d".formatted(length, MAX_META_BYTES));
         }
         byte[] meta = in.readNBytes(length);
         try {

@@ -3,23 +3,20 @@ package registry.server.raft;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * The policy for when to take a snapshot, based on the total size of the commands applied since the
- * last one.
- */
+/** The policy for when to take a snapshot, based on the total size of the commands applied since the last one. */
 final class SnapshotPolicy {
     /** The write rate, in bytes per second, below which the server counts as idle. */
     private static final long IDLE_BYTES_PER_SECOND = 512 << 10;
 
     /**
-     * The minimum log size for an early snapshot (see {@code requestIfIdle}). A smaller log is
-     * replayed quickly enough: 1,000 registrations take about 0.1 s.
+     * The minimum log size for an early snapshot (see {@code requestIfIdle}). A smaller log is replayed quickly enough:
+     * 1,000 registrations take about 0.1 s.
      */
     private static final long MIN_EARLY_SNAPSHOT_LOG_BYTES = 1 << 20;
 
     /**
-     * The size limit for early snapshots. {@link #requestIfIdle} requests a snapshot only if the
-     * previous snapshot was smaller than this.
+     * The size limit for early snapshots. {@link #requestIfIdle} requests a snapshot only if the previous snapshot was
+     * smaller than this.
      */
     private static final long SMALL_STATE_BYTES = 16 << 20;
 
@@ -32,8 +29,7 @@ final class SnapshotPolicy {
 
     /**
      * @param snapshotBytes the value of {@code raft_snapshot_bytes}
-     * @param request called when a snapshot is due, and not again until {@link
-     *     #onSnapshotFinished}; must not block
+     * @param request called when a snapshot is due, and not again until {@link #onSnapshotFinished}; must not block
      */
     SnapshotPolicy(long snapshotBytes, Runnable request) {
         this.snapshotBytes = snapshotBytes;
@@ -50,8 +46,8 @@ final class SnapshotPolicy {
     }
 
     /**
-     * Requests a snapshot if the total size of the commands applied since the last snapshot has
-     * reached both {@code raft_snapshot_bytes} and the size of that snapshot.
+     * Requests a snapshot if the total size of the commands applied since the last snapshot has reached both
+     * {@code raft_snapshot_bytes} and the size of that snapshot.
      */
     void requestIfDue() {
         // The threshold grows with the state, so that writing snapshots does not dominate the I/O.
@@ -61,9 +57,8 @@ final class SnapshotPolicy {
     }
 
     /**
-     * Requests an early snapshot if the state is small and the server is idle. This shortens
-     * restarts, because loading a small snapshot is faster than replaying the log. Call this every
-     * second.
+     * Requests an early snapshot if the state is small and the server is idle. This shortens restarts, because loading
+     * a small snapshot is faster than replaying the log. Call this every second.
      */
     void requestIfIdle() {
         long bytes = appliedBytes.get();
@@ -98,9 +93,9 @@ final class SnapshotPolicy {
     }
 
     /**
-     * Records that the requested snapshot has finished or was skipped. After a successful snapshot,
-     * immediately requests another one if it is already due. After a failed or skipped snapshot,
-     * the next request comes from {@link #requestIfDue} or {@link #requestIfIdle}.
+     * Records that the requested snapshot has finished or was skipped. After a successful snapshot, immediately
+     * requests another one if it is already due. After a failed or skipped snapshot, the next request comes from
+     * {@link #requestIfDue} or {@link #requestIfIdle}.
      */
     void onSnapshotFinished(boolean succeeded) {
         requested.set(false);

@@ -7,29 +7,25 @@ import registry.common.identity.ServerStatus;
 import registry.server.state.FeatureLevels;
 
 /**
- * The replicated state machine to which {@link ReplicatedLog} applies commands. A single thread
- * calls {@link #apply}, {@link #onBatchApplied}, {@link #load} and {@link #snapshot}.
+ * The replicated state machine to which {@link ReplicatedLog} applies commands. A single thread calls {@link #apply},
+ * {@link #onBatchApplied}, {@link #load} and {@link #snapshot}.
  */
 public interface StateMachine {
-    /**
-     * An immutable view of the state, which another thread can serialize while further commands are
-     * applied.
-     */
+    /** An immutable view of the state, which another thread can serialize while further commands are applied. */
     interface Snapshot {
         void writeTo(OutputStream out) throws IOException;
     }
 
     /**
-     * Applies a committed command and returns its result, which must be the same on all servers. An
-     * invalid command must be rejected by returning an {@link registry.api.ApiException}, because a
-     * thrown exception stops the server.
+     * Applies a committed command and returns its result, which must be the same on all servers. An invalid command
+     * must be rejected by returning an {@link registry.api.ApiException}, because a thrown exception stops the server.
      */
     Object apply(long index, byte[] command);
 
     /**
-     * Signals that a batch of committed commands has been applied. Blocking queries should be woken
-     * here rather than after each command. Otherwise a server that is catching up on thousands of
-     * commands would respond to its clients repeatedly and fall further behind.
+     * Signals that a batch of committed commands has been applied. Blocking queries should be woken here rather than
+     * after each command. Otherwise a server that is catching up on thousands of commands would respond to its clients
+     * repeatedly and fall further behind.
      */
     default void onBatchApplied() {}
 
@@ -40,8 +36,8 @@ public interface StateMachine {
     void load(InputStream in) throws IOException;
 
     /**
-     * Signals that this server has become the leader. Called before any command of {@code term} is
-     * applied, and again with the same term after each failed leadership transfer.
+     * Signals that this server has become the leader. Called before any command of {@code term} is applied, and again
+     * with the same term after each failed leadership transfer.
      */
     void onLeadershipAcquired(long term);
 
@@ -58,10 +54,7 @@ public interface StateMachine {
         return FeatureLevels.BASE;
     }
 
-    /**
-     * Returns the state of this server's heap. May be called by any thread, and may run a full
-     * garbage collection.
-     */
+    /** Returns the state of this server's heap. May be called by any thread, and may run a full garbage collection. */
     default ServerStatus.Heap reportHeap() {
         return new ServerStatus.Heap(Runtime.getRuntime().maxMemory(), 0, 0);
     }

@@ -13,17 +13,13 @@ import registry.common.task.Clock;
 /**
  * A timeout for writes that wait for the Raft log. This class is thread-safe.
  *
- * <p>A timed wait on a virtual thread schedules and cancels a timer, which costs about a tenth of
- * the CPU time of a small write. To avoid that cost, one timer checks all deadlines periodically
- * while any write is pending. That timer uses neither Raft's locks nor the disk. Timeouts therefore
- * fire even when Raft's own threads are blocked, for example by a stalled disk during a voter
- * change.
+ * <p>A timed wait on a virtual thread schedules and cancels a timer, which costs about a tenth of the CPU time of a
+ * small write. To avoid that cost, one timer checks all deadlines periodically while any write is pending. That timer
+ * uses neither Raft's locks nor the disk. Timeouts therefore fire even when Raft's own threads are blocked, for example
+ * by a stalled disk during a voter change.
  */
 public final class WriteTimeout {
-    /**
-     * The number of deadline checks per timeout period. A timeout can fire up to one check interval
-     * late.
-     */
+    /** The number of deadline checks per timeout period. A timeout can fire up to one check interval late. */
     private static final int CHECKS_PER_TIMEOUT = 30;
 
     private final Duration timeout;
@@ -40,14 +36,13 @@ public final class WriteTimeout {
     }
 
     /**
-     * Waits for the result of a proposal. A timeout does not complete {@code proposal}, because the
-     * command still occupies the Raft queue and may be applied later.
+     * Waits for the result of a proposal. A timeout does not complete {@code proposal}, because the command still
+     * occupies the Raft queue and may be applied later.
      *
-     * @throws ExecutionException if the proposal fails or times out. After a timeout, the cause is
-     *     an {@link ApiException} of kind {@code UNKNOWN}.
+     * @throws ExecutionException if the proposal fails or times out. After a timeout, the cause is an
+     *     {@link ApiException} of kind {@code UNKNOWN}.
      */
-    public <T> T await(CompletableFuture<T> proposal)
-            throws ExecutionException, InterruptedException {
+    public <T> T await(CompletableFuture<T> proposal) throws ExecutionException, InterruptedException {
         CompletableFuture<T> result = proposal.copy();
         deadlines.put(result, clock.nanos() + timeout.toNanos());
         try {
@@ -82,8 +77,7 @@ public final class WriteTimeout {
     private ApiException timedOut() {
         return new ApiException(
                 ApiException.Kind.UNKNOWN,
-                ("timed out after %s waiting for the Raft log; the write may or may not "
-                                + "have been applied")
+                ("timed out after %s waiting for the Raft log; the write may or may not " + "have been applied")
                         .formatted(GoDuration.format(timeout)));
     }
 }

@@ -1,6 +1,6 @@
 /**
- * The Raft log and its JRaft integration. This package treats commands as opaque bytes and does not
- * depend on any feature.
+ * The Raft log and its JRaft integration. This package treats commands as opaque bytes and does not depend on any
+ * feature.
  */
 @NullMarked
 package registry.server.raft;

@@ -9,16 +9,16 @@ public interface AclFilter {
     /**
      * Authenticates the caller and runs the route's ACL check.
      *
-     * @throws registry.api.ApiException of kind {@code FORBIDDEN} if the token is unknown or lacks
-     *     a required permission
+     * @throws registry.api.ApiException of kind {@code FORBIDDEN} if the token is unknown or lacks a required
+     *     permission
      */
     Authorizer caller(State state, ServerRequest request);
 
     /**
      * Returns a view of the state that contains only the rows that the caller may see.
      *
-     * @param onRow called for each row that the read examines in a filtered table. No table is
-     *     filtered if the caller has all permissions.
+     * @param onRow called for each row that the read examines in a filtered table. No table is filtered if the caller
+     *     has all permissions.
      */
     State visible(State state, Authorizer caller, ServerRequest request, Runnable onRow);
 

@@ -22,34 +22,32 @@ import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
 
 /**
- * The read path of a server, which implements consistency modes and blocking queries for all
- * features. A read blocks the calling thread and proceeds as follows:
+ * The read path of a server, which implements consistency modes and blocking queries for all features. A read blocks
+ * the calling thread and proceeds as follows:
  *
  * <ol>
- *   <li>The feature validates the request and returns a {@link ReadPlan}: the paths to watch, and
- *       functions that compute the index and the response from any state.
+ *   <li>The feature validates the request and returns a {@link ReadPlan}: the paths to watch, and functions that
+ *       compute the index and the response from any state.
  *   <li>A consistent read waits until a quorum has confirmed that this server is the leader.
- *   <li>A blocking query (one with {@code ?index}) registers with {@link StateWatches} and only
- *       then computes the index, so that no change is missed. It waits until that index exceeds the
- *       client's. A commit that touches a watched path wakes the query, which then repeats this
- *       step.
- *   <li>The wait also ends when the wait time elapses or the caller's ACL rules change. Other ACL
- *       writes neither end it nor advance the index, which clients use as a version. If this server
- *       can no longer serve the request, the read fails with {@code NO_LEADER}. The wait time
- *       already includes the jitter that the agent adds in {@code ReadOptions}.
+ *   <li>A blocking query (one with {@code ?index}) registers with {@link StateWatches} and only then computes the
+ *       index, so that no change is missed. It waits until that index exceeds the client's. A commit that touches a
+ *       watched path wakes the query, which then repeats this step.
+ *   <li>The wait also ends when the wait time elapses or the caller's ACL rules change. Other ACL writes neither end it
+ *       nor advance the index, which clients use as a version. If this server can no longer serve the request, the read
+ *       fails with {@code NO_LEADER}. The wait time already includes the jitter that the agent adds in
+ *       {@code ReadOptions}.
  *   <li>{@link ReadResponder} builds the response.
  * </ol>
  *
- * <p>This class is thread-safe. Thousands of queries may block concurrently, so callers should use
- * virtual threads.
+ * <p>This class is thread-safe. Thousands of queries may block concurrently, so callers should use virtual threads.
  */
 public final class BlockingQueries implements AutoCloseable {
     /** The number of queries that are woken before yielding to other threads. */
     private static final int WAKE_BATCH_SIZE = 64;
 
     /**
-     * The maximum wait time for a blocking query whose {@code ?index} is higher than the leader's
-     * current index. It does not apply to stale reads.
+     * The maximum wait time for a blocking query whose {@code ?index} is higher than the leader's current index. It
+     * does not apply to stale reads.
      */
     private static final Duration FUTURE_INDEX_TIMEOUT = Duration.ofSeconds(2);
 
@@ -66,8 +64,8 @@ public final class BlockingQueries implements AutoCloseable {
     /**
      * Creates the component that serves this server's reads, including blocking queries.
      *
-     * @param store the state store, which must be configured to call {@link #wake} with the waiters
-     *     whose watches have fired
+     * @param store the state store, which must be configured to call {@link #wake} with the waiters whose watches have
+     *     fired
      * @param planner plans a read, or rejects it with an {@link ApiException}
      * @param cache a cache created by {@link #newCache()}
      */
@@ -88,22 +86,17 @@ public final class BlockingQueries implements AutoCloseable {
         return new ResponseCache(MemoryBudget.AUXILIARY.bytes());
     }
 
-    /**
-     * Wakes blocked queries on a new virtual thread, so that the state machine thread is not
-     * delayed.
-     */
+    /** Wakes blocked queries on a new virtual thread, so that the state machine thread is not delayed. */
     public static void wake(Set<Semaphore> waiters) {
-        Thread.ofVirtual()
-                .name("query-wake")
-                .start(() -> {
-                    int woken = 0;
-                    for (Semaphore waiter : waiters) {
-                        waiter.release();
-                        if (++woken % WAKE_BATCH_SIZE == 0) {
-                            Thread.yield();
-                        }
-                    }
-                });
+        Thread.ofVirtual().name("query-wake").start(() -> {
+            int woken = 0;
+            for (Semaphore waiter : waiters) {
+                waiter.release();
+                if (++woken % WAKE_BATCH_SIZE == 0) {
+                    Thread.yield();
+                }
+            }
+        });
     }
 
     /** Serves a read as described in the class comment; see {@link ServerClient#call}. */
@@ -119,8 +112,8 @@ public final class BlockingQueries implements AutoCloseable {
     }
 
     /**
-     * Tries to serve a read without blocking. Returns null if the read is expensive, would block or
-     * fails. See {@link ServerClient#tryQuery}.
+     * Tries to serve a read without blocking. Returns null if the read is expensive, would block or fails. See
+     * {@link ServerClient#tryQuery}.
      */
     public @Nullable ApiResponse readNow(ServerRequest request) {
         return responder.respondNow(request);
@@ -141,8 +134,8 @@ public final class BlockingQueries implements AutoCloseable {
     }
 
     /**
-     * Blocks until the result may have changed since the index that the client sent. Also returns
-     * when the wait time elapses or the query can no longer succeed.
+     * Blocks until the result may have changed since the index that the client sent. Also returns when the wait time
+     * elapses or the query can no longer succeed.
      */
     private void awaitChange(ServerRequest request, ReadPlan readPlan) throws InterruptedException {
         int initialAbandonCount = abandonCount.get();
@@ -160,8 +153,7 @@ public final class BlockingQueries implements AutoCloseable {
                 // The client's index is higher than the leader's, for example because it comes
                 // from a previous cluster. Shorten the wait, so that the client soon receives a
                 // valid index.
-                deadlineNanos =
-                        Math.min(deadlineNanos, System.nanoTime() + FUTURE_INDEX_TIMEOUT.toNanos());
+                deadlineNanos = Math.min(deadlineNanos, System.nanoTime() + FUTURE_INDEX_TIMEOUT.toNanos());
             }
         }
         var wakeups = new Semaphore(0);
@@ -170,16 +162,14 @@ public final class BlockingQueries implements AutoCloseable {
         try {
             while (true) {
                 // A wakeup removes the registration, so register again before checking the state.
-                boolean isTouched =
-                        watches.register(readPlan.watches(), wakeups) || readPlan.watchesAcls();
+                boolean isTouched = watches.register(readPlan.watches(), wakeups) || readPlan.watchesAcls();
                 watches.register(PERMISSIONS, wakeups);
                 if (abandonCount.get() != initialAbandonCount) {
                     throw ApiException.noLeader();
                 }
                 // Some reads share their index with data that they do not watch. An ACL write must
                 // not end the query because that data has changed.
-                if (hasAccessChanged(request, rules)
-                        || (isTouched && hasHigherIndex(request, readPlan))) {
+                if (hasAccessChanged(request, rules) || (isTouched && hasHigherIndex(request, readPlan))) {
                     return;
                 }
                 long remainingNanos = deadlineNanos - System.nanoTime();
@@ -222,17 +212,14 @@ public final class BlockingQueries implements AutoCloseable {
     }
 
     /**
-     * Wakes all blocked queries after a loss of leadership. Queries that require the leader then
-     * fail and are retried on another server.
+     * Wakes all blocked queries after a loss of leadership. Queries that require the leader then fail and are retried
+     * on another server.
      */
     public void leadershipLost() {
         store.watches().wakeAll();
     }
 
-    /**
-     * Fails all blocked queries with {@code NO_LEADER}; see {@link
-     * ServerClient#abandonBlockedReads}.
-     */
+    /** Fails all blocked queries with {@code NO_LEADER}; see {@link ServerClient#abandonBlockedReads}. */
     public void abandonBlockedReads() {
         abandonCount.incrementAndGet();
         store.watches().wakeAll();

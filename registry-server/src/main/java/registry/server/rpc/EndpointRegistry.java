@@ -16,8 +16,8 @@ import registry.rpc.ServerRequest;
 import registry.server.state.State;
 
 /**
- * The routes of one server, each bound to the endpoint instance that handles it. All routes are
- * added during startup; after that, the registry is safe to use from any thread.
+ * The routes of one server, each bound to the endpoint instance that handles it. All routes are added during startup;
+ * after that, the registry is safe to use from any thread.
  */
 public final class EndpointRegistry {
     private final Map<RpcRoute, Binding<?>> bindings = new HashMap<>();
@@ -28,8 +28,7 @@ public final class EndpointRegistry {
     }
 
     private record Binding<E>(ServerRoute<E> route, E endpoint) {
-        ApiResponse handle(State state, Authorizer caller, ServerRequest request)
-                throws InterruptedException {
+        ApiResponse handle(State state, Authorizer caller, ServerRequest request) throws InterruptedException {
             return route.handler().handle(endpoint, state, caller, request);
         }
 
@@ -63,11 +62,10 @@ public final class EndpointRegistry {
     /**
      * Runs the handler of a write or a leader query.
      *
-     * @throws ApiException if the route is unknown, the request is invalid or too large, the caller
-     *     lacks a permission, or the handler fails
+     * @throws ApiException if the route is unknown, the request is invalid or too large, the caller lacks a permission,
+     *     or the handler fails
      */
-    public ApiResponse handle(State state, Authorizer caller, ServerRequest request)
-            throws InterruptedException {
+    public ApiResponse handle(State state, Authorizer caller, ServerRequest request) throws InterruptedException {
         return admit(request).handle(state, caller, request);
     }
 
@@ -92,7 +90,8 @@ public final class EndpointRegistry {
     private Binding<?> binding(ServerRequest request) {
         Binding<?> binding = bindings.get(request.route());
         if (binding == null) {
-            throw ApiException.badRequest("rpc: can't find method " + request.route().name());
+            throw ApiException.badRequest(
+                    "rpc: can't find method " + request.route().name());
         }
         return binding;
     }
@@ -115,9 +114,9 @@ public final class EndpointRegistry {
     }
 
     /**
-     * Rejects a write with a parameter that this server does not know. An agent of a newer version
-     * may send such a parameter. If the parameter were ignored, the server would acknowledge a
-     * write that differs from the one requested.
+     * Rejects a write with a parameter that this server does not know. An agent of a newer version may send such a
+     * parameter. If the parameter were ignored, the server would acknowledge a write that differs from the one
+     * requested.
      */
     private static void rejectUnknownParams(ServerRequest request) {
         for (String param : request.params().keySet()) {
@@ -130,9 +129,8 @@ public final class EndpointRegistry {
     }
 
     /**
-     * Rejects a write if the forwarding agent dropped a parameter that this server supports. An
-     * older agent drops the parameters that it does not know, and reports their names to the
-     * server.
+     * Rejects a write if the forwarding agent dropped a parameter that this server supports. An older agent drops the
+     * parameters that it does not know, and reports their names to the server.
      */
     private static void rejectParamsIgnoredByAgent(ServerRequest request) {
         for (String param : IgnoredParams.of(request)) {

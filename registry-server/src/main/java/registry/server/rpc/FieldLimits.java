@@ -17,16 +17,16 @@ import registry.api.json.ConsulNamingStrategy;
 import registry.rpc.RequestLimits;
 
 /**
- * The size limits on the data that a request stores. The check visits every field of a record by
- * reflection, so it covers new fields and commands automatically.
+ * The size limits on the data that a request stores. The check visits every field of a record by reflection, so it
+ * covers new fields and commands automatically.
  *
- * <p>The limits never apply to log replay, snapshot restore, import or ACL replication. Operations
- * that only read or delete are exempt, so data that exceeds a limit can still be removed.
+ * <p>The limits never apply to log replay, snapshot restore, import or ACL replication. Operations that only read or
+ * delete are exempt, so data that exceeds a limit can still be removed.
  */
 public final class FieldLimits {
     /**
-     * The maximum length of map keys and strings, in characters. The fields in {@code LONG_FIELDS}
-     * and {@code TEXT_FIELDS} have higher limits for their values.
+     * The maximum length of map keys and strings, in characters. The fields in {@code LONG_FIELDS} and
+     * {@code TEXT_FIELDS} have higher limits for their values.
      */
     public static final int MAX_NAME_LENGTH = 4 << 10;
 
@@ -37,47 +37,45 @@ public final class FieldLimits {
     static final int MAX_TEXT_LENGTH = 1 << 20;
 
     /**
-     * The maximum total length of a service's tags, in characters. The limit is needed because
-     * every check of the service repeats the tags.
+     * The maximum total length of a service's tags, in characters. The limit is needed because every check of the
+     * service repeats the tags.
      */
     static final int MAX_TAGS_LENGTH = 128 << 10;
 
     /**
-     * The maximum nesting depth of free-form JSON. The limit leaves room for the objects and arrays
-     * that enclose this JSON in a response.
+     * The maximum nesting depth of free-form JSON. The limit leaves room for the objects and arrays that enclose this
+     * JSON in a response.
      */
     static final int MAX_JSON_DEPTH = 32;
 
-    private static final Set<String> LONG_FIELDS =
-            Set.of(
-                    "Key",
-                    "Tags",
-                    "ServiceTags",
-                    "Meta",
-                    "NodeMeta",
-                    "Proxy",
-                    "Connect",
-                    "HTTP",
-                    "Header",
-                    "JWKSCACert",
-                    "ScriptArgs");
-    private static final Set<String> TEXT_FIELDS =
-            Set.of("Output", "Notes", "Body", "Description", "Rules");
+    private static final Set<String> LONG_FIELDS = Set.of(
+            "Key",
+            "Tags",
+            "ServiceTags",
+            "Meta",
+            "NodeMeta",
+            "Proxy",
+            "Connect",
+            "HTTP",
+            "Header",
+            "JWKSCACert",
+            "ScriptArgs");
+    private static final Set<String> TEXT_FIELDS = Set.of("Output", "Notes", "Body", "Description", "Rules");
 
     private record Field(String name, Method accessor, int maxLength) {
         static Field of(RecordComponent component) {
             String name = ConsulNamingStrategy.of(component);
-            int maxLength =
-                    TEXT_FIELDS.contains(name)
-                            ? MAX_TEXT_LENGTH
-                            : LONG_FIELDS.contains(name) ? MAX_LONG_FIELD_LENGTH : MAX_NAME_LENGTH;
+            int maxLength = TEXT_FIELDS.contains(name)
+                    ? MAX_TEXT_LENGTH
+                    : LONG_FIELDS.contains(name) ? MAX_LONG_FIELD_LENGTH : MAX_NAME_LENGTH;
             Method accessor = component.getAccessor();
             // Disable the reflection access check, which costs as much as calling the accessor.
             accessor.setAccessible(true);
             return new Field(name, accessor, maxLength);
         }
 
-        @Nullable Object valueIn(Record record) {
+        @Nullable
+        Object valueIn(Record record) {
             try {
                 return accessor.invoke(record);
             } catch (ReflectiveOperationException e) {
@@ -86,16 +84,15 @@ public final class FieldLimits {
         }
     }
 
-    private static final ClassValue<List<Field>> FIELDS =
-            new ClassValue<>() {
-                @Override
-                protected List<Field> computeValue(Class<?> type) {
-                    return Stream.of(type.getRecordComponents())
-                            .filter(component -> mayContainText(component.getType()))
-                            .map(Field::of)
-                            .toList();
-                }
-            };
+    private static final ClassValue<List<Field>> FIELDS = new ClassValue<>() {
+        @Override
+        protected List<Field> computeValue(Class<?> type) {
+            return Stream.of(type.getRecordComponents())
+                    .filter(component -> mayContainText(component.getType()))
+                    .map(Field::of)
+                    .toList();
+        }
+    };
 
     private FieldLimits() {}
 
@@ -109,11 +106,11 @@ public final class FieldLimits {
     }
 
     /**
-     * Checks all fields of a record against the limits, including nested values. Deletions and
-     * transaction operations that store nothing are not checked. The record class must be public.
+     * Checks all fields of a record against the limits, including nested values. Deletions and transaction operations
+     * that store nothing are not checked. The record class must be public.
      *
-     * @throws ApiException of kind {@code BAD_REQUEST} if a field exceeds its limit. The message
-     *     names the field and the limit.
+     * @throws ApiException of kind {@code BAD_REQUEST} if a field exceeds its limit. The message names the field and
+     *     the limit.
      */
     public static void check(Record record) {
         if (storesNothing(record)) {
@@ -165,8 +162,7 @@ public final class FieldLimits {
 
     private static void checkJson(Field field, JsonNode json, int depth) {
         if (depth > MAX_JSON_DEPTH) {
-            throw ApiException.badRequest(
-                    "Invalid %s: nested more than %d levels deep", field.name(), MAX_JSON_DEPTH);
+            throw ApiException.badRequest("Invalid %s: nested more than %d levels deep", field.name(), MAX_JSON_DEPTH);
         }
         check(field, json.textValue());
         checkCount(field, json.size());
@@ -180,8 +176,7 @@ public final class FieldLimits {
 
     private static void checkCount(Field field, int count) {
         if (count > MAX_ELEMENTS) {
-            throw ApiException.badRequest(
-                    "Invalid %s: too many elements (%d > %d)", field.name(), count, MAX_ELEMENTS);
+            throw ApiException.badRequest("Invalid %s: too many elements (%d > %d)", field.name(), count, MAX_ELEMENTS);
         }
     }
 
@@ -189,8 +184,7 @@ public final class FieldLimits {
         long length = tags.stream().mapToLong(tag -> tag.toString().length()).sum();
         if (length > MAX_TAGS_LENGTH) {
             throw ApiException.badRequest(
-                    "Invalid Tags: too long in total (%d > %d characters)",
-                    length, MAX_TAGS_LENGTH);
+                    "Invalid Tags: too long in total (%d > %d characters)", length, MAX_TAGS_LENGTH);
         }
     }
 }

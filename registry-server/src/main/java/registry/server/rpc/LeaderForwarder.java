@@ -30,10 +30,10 @@ import registry.rpc.transport.Transport;
  * The request router of a server. It routes requests from this process and from client agents.
  *
  * <ul>
- *   <li>Writes and non-stale reads go to the leader. If the leader is unknown or unreachable, they
- *       are relayed through another server.
- *   <li>Stale reads are served locally. If this server has fallen behind, they go to another server
- *       that is {@linkplain Freshness#CURRENT current}, provided that there is one.
+ *   <li>Writes and non-stale reads go to the leader. If the leader is unknown or unreachable, they are relayed through
+ *       another server.
+ *   <li>Stale reads are served locally. If this server has fallen behind, they go to another server that is
+ *       {@linkplain Freshness#CURRENT current}, provided that there is one.
  * </ul>
  */
 public final class LeaderForwarder extends RetryingServerClient {
@@ -41,9 +41,8 @@ public final class LeaderForwarder extends RetryingServerClient {
     private static final long CHECK_INTERVAL_MILLIS = 200;
 
     /**
-     * The number of times that {@code checkServers} aborts pending requests after a leader change.
-     * One abort is not enough, because it can miss a request that is being sent to the old leader
-     * at the same moment.
+     * The number of times that {@code checkServers} aborts pending requests after a leader change. One abort is not
+     * enough, because it can miss a request that is being sent to the old leader at the same moment.
      */
     private static final int ABANDON_CHECKS = 3;
 
@@ -60,14 +59,14 @@ public final class LeaderForwarder extends RetryingServerClient {
     private final Map<String, OtherServer> others = new ConcurrentHashMap<>();
 
     /**
-     * The server that serves stale reads while this server is behind. It is null if this server is
-     * up to date, or if no other server is known to be up to date.
+     * The server that serves stale reads while this server is behind. It is null if this server is up to date, or if no
+     * other server is known to be up to date.
      */
     private volatile @Nullable OtherServer substitute;
 
     /**
-     * Whether the cluster has more than one voter. If it does not, writes need no request IDs,
-     * because they are never retried on another server.
+     * Whether the cluster has more than one voter. If it does not, writes need no request IDs, because they are never
+     * retried on another server.
      */
     private volatile boolean hasOthers = true;
 
@@ -83,15 +82,12 @@ public final class LeaderForwarder extends RetryingServerClient {
         /** The client for requests that the other server may forward to the leader. */
         final RemoteServer relay;
 
-        /**
-         * Whether the other server reported {@code Freshness.CURRENT} in the last {@link #probe}.
-         */
+        /** Whether the other server reported {@code Freshness.CURRENT} in the last {@link #probe}. */
         volatile boolean reportedCurrent;
 
         OtherServer(String address) {
             InetSocketAddress socketAddress = IpAddresses.socketAddress(address);
-            PeerDialer dialer =
-                    transport.dial("", protocol, () -> socketAddress, MAX_RECONNECT_DELAY_MILLIS);
+            PeerDialer dialer = transport.dial("", protocol, () -> socketAddress, MAX_RECONNECT_DELAY_MILLIS);
             direct = new RemoteServer(address, dialer, true);
             relay = new RemoteServer(address, dialer, false);
         }
@@ -103,8 +99,8 @@ public final class LeaderForwarder extends RetryingServerClient {
         }
 
         /**
-         * Starts the connection's read timeout if requests are pending. A connection with only
-         * parked queries counts as idle, so a hung server would otherwise be noticed much later.
+         * Starts the connection's read timeout if requests are pending. A connection with only parked queries counts as
+         * idle, so a hung server would otherwise be noticed much later.
          */
         void probeIfAwaited() {
             if (direct.hasRetriableRequests() || relay.hasRetriableRequests()) {
@@ -159,14 +155,12 @@ public final class LeaderForwarder extends RetryingServerClient {
         } else {
             findSubstitute();
         }
-        return idle && isCurrent && checksToAbandon == 0
-                ? IDLE_CHECK_INTERVAL_MILLIS
-                : CHECK_INTERVAL_MILLIS;
+        return idle && isCurrent && checksToAbandon == 0 ? IDLE_CHECK_INTERVAL_MILLIS : CHECK_INTERVAL_MILLIS;
     }
 
     /**
-     * Connects to every voter in advance. If a firewall later blocks new connections, this server
-     * can still reach any future leader and relay requests for other servers.
+     * Connects to every voter in advance. If a firewall later blocks new connections, this server can still reach any
+     * future leader and relay requests for other servers.
      */
     private void connect(List<String> voters, Optional<String> leader) {
         for (String voter : voters) {
@@ -183,8 +177,8 @@ public final class LeaderForwarder extends RetryingServerClient {
     }
 
     /**
-     * Aborts the requests that may be waiting for a former leader, so that they are retried. The
-     * former leader may be frozen and never respond.
+     * Aborts the requests that may be waiting for a former leader, so that they are retried. The former leader may be
+     * frozen and never respond.
      */
     private void abandonFormerLeaders(Optional<String> leader) {
         if (!leader.equals(lastLeader)) {
@@ -207,8 +201,10 @@ public final class LeaderForwarder extends RetryingServerClient {
         others.values().forEach(OtherServer::probe);
         OtherServer previous = substitute;
         if (previous == null || !previous.isCurrent()) {
-            substitute =
-                    others.values().stream().filter(OtherServer::isCurrent).findAny().orElse(null);
+            substitute = others.values().stream()
+                    .filter(OtherServer::isCurrent)
+                    .findAny()
+                    .orElse(null);
             if (previous != null) {
                 previous.direct.abandon();
             }
@@ -221,33 +217,27 @@ public final class LeaderForwarder extends RetryingServerClient {
     /**
      * Returns the RPC service for the agents and servers of this datacenter.
      *
-     * @param isImporting whether requests must be rejected because Consul's data has not been
-     *     imported yet
+     * @param isImporting whether requests must be rejected because Consul's data has not been imported yet
      */
     public Protocol service(BooleanSupplier isImporting) {
-        return new RpcServer(local, this, () -> null, datacenters, routes, isImporting)
-                .service(nodeId);
+        return new RpcServer(local, this, () -> null, datacenters, routes, isImporting).service(nodeId);
     }
 
     /**
-     * Returns the RPC service for the servers of other datacenters. Their requests are never
-     * forwarded to a third datacenter.
+     * Returns the RPC service for the servers of other datacenters. Their requests are never forwarded to a third
+     * datacenter.
      *
-     * @param self supplies the member entry with which this server identifies itself to those
-     *     servers
+     * @param self supplies the member entry with which this server identifies itself to those servers
      * @param isImporting see {@link #service}
      */
-    public Protocol wanService(
-            String datacenter, Supplier<Member> self, BooleanSupplier isImporting) {
+    public Protocol wanService(String datacenter, Supplier<Member> self, BooleanSupplier isImporting) {
         return new RpcServer(local, this, () -> self.get(), Datacenters.NONE, routes, isImporting)
                 .wanService(datacenter);
     }
 
     @Override
     public @Nullable ApiResponse tryQuery(ServerRequest request) {
-        return request.datacenter().isEmpty() && substitute == null
-                ? local.tryQuery(request)
-                : null;
+        return request.datacenter().isEmpty() && substitute == null ? local.tryQuery(request) : null;
     }
 
     @Override
@@ -302,24 +292,19 @@ public final class LeaderForwarder extends RetryingServerClient {
         return direct == lastFailed && !direct.isConnected() ? anyRelay().orElse(direct) : direct;
     }
 
-    /**
-     * Returns a random connected server to relay a request to the leader, or empty if no server is
-     * connected.
-     */
+    /** Returns a random connected server to relay a request to the leader, or empty if no server is connected. */
     private Optional<RpcTarget> anyRelay() {
-        List<RemoteServer> relays =
-                others.values().stream()
-                        .map(other -> other.relay)
-                        .filter(RemoteServer::isConnected)
-                        .toList();
+        List<RemoteServer> relays = others.values().stream()
+                .map(other -> other.relay)
+                .filter(RemoteServer::isConnected)
+                .toList();
         return relays.isEmpty()
                 ? Optional.empty()
                 : Optional.of(relays.get(ThreadLocalRandom.current().nextInt(relays.size())));
     }
 
     @Override
-    public ApiResponse call(ServerRequest request, int leaderWaitMillis)
-            throws InterruptedException {
+    public ApiResponse call(ServerRequest request, int leaderWaitMillis) throws InterruptedException {
         if (!request.datacenter().isEmpty()) {
             RetryingServerClient remote = datacenters.in(request.datacenter());
             return remote.call(request.in(""), leaderWaitMillis);

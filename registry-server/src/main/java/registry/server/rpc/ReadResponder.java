@@ -21,37 +21,32 @@ import registry.server.state.State;
 import registry.server.state.StateStore;
 
 /**
- * The part of a read that builds the response from the current state, filtered by ACLs. {@link
- * BlockingQueries} decides when. This class is thread-safe.
+ * The part of a read that builds the response from the current state, filtered by ACLs. {@link BlockingQueries} decides
+ * when. This class is thread-safe.
  *
- * <p>If the plan allows caching, {@link ResponseCache} shares the response among identical requests
- * with the same ACL rules. This avoids serializing it separately for each of the thousands of
- * queries that one change may wake. Large responses are streamed instead. {@link ReadThrottle}
- * moves expensive work to a platform thread.
+ * <p>If the plan allows caching, {@link ResponseCache} shares the response among identical requests with the same ACL
+ * rules. This avoids serializing it separately for each of the thousands of queries that one change may wake. Large
+ * responses are streamed instead. {@link ReadThrottle} moves expensive work to a platform thread.
  */
 final class ReadResponder {
     private static final Logger log = LoggerFactory.getLogger(ReadResponder.class);
 
     /**
-     * The maximum size of a cached response. A larger response is generated separately for each
-     * client and streamed.
+     * The maximum size of a cached response. A larger response is generated separately for each client and streamed.
      */
     private static final int MAX_CACHED_RESPONSE_BYTES = 1 << 20;
 
     /**
-     * The maximum size of an uncached response that is buffered in memory. Larger responses are
-     * streamed. The limit is low because hundreds of responses may be waiting to be sent.
+     * The maximum size of an uncached response that is buffered in memory. Larger responses are streamed. The limit is
+     * low because hundreds of responses may be waiting to be sent.
      */
     private static final int MAX_UNCACHED_RESPONSE_BYTES = 64 << 10;
 
-    /**
-     * The size above which a buffered response becomes a {@link WeakBody}, if it may be streamed.
-     */
+    /** The size above which a buffered response becomes a {@link WeakBody}, if it may be streamed. */
     private static final int MAX_INLINE_RESPONSE_BYTES = 32 << 10;
 
     /** The maximum size of a response that cannot be streamed. It must fit in a send queue. */
-    private static final long MAX_BUFFERED_RESPONSE_BYTES =
-            Math.min(32 << 20, MemoryBudget.CONNECTIONS.bytes() / 2);
+    private static final long MAX_BUFFERED_RESPONSE_BYTES = Math.min(32 << 20, MemoryBudget.CONNECTIONS.bytes() / 2);
 
     private final StateStore store;
     private final ReplicatedLog consensus;
@@ -75,21 +70,18 @@ final class ReadResponder {
     }
 
     /**
-     * Plans a read. Planning a read with a filter counts as expensive, because the filter's regular
-     * expressions can use megabytes of memory and take tens of milliseconds to compile. The
-     * compiled filter is not retained while the read waits.
+     * Plans a read. Planning a read with a filter counts as expensive, because the filter's regular expressions can use
+     * megabytes of memory and take tens of milliseconds to compile. The compiled filter is not retained while the read
+     * waits.
      */
     ReadPlan plan(ServerRequest request) {
         if (!hasFilter(request)) {
             return planner.apply(request);
         }
-        ReadPlan validated =
-                ReadThrottle.run(
-                        request,
-                        throttle -> {
-                            throttle.markExpensive();
-                            return planner.apply(request);
-                        });
+        ReadPlan validated = ReadThrottle.run(request, throttle -> {
+            throttle.markExpensive();
+            return planner.apply(request);
+        });
         return new ReadPlan(
                 validated.watches(),
                 validated.index(),
@@ -98,7 +90,8 @@ final class ReadResponder {
     }
 
     /** Implements {@link BlockingQueries#readNow}. */
-    @Nullable ApiResponse respondNow(ServerRequest request) {
+    @Nullable
+    ApiResponse respondNow(ServerRequest request) {
         try {
             if (request.route().kind() != RpcRoute.Kind.QUERY
                     || request.minIndex() != 0
@@ -108,12 +101,11 @@ final class ReadResponder {
                             && !wasSmall(request, access.caller(store.current(), request)))) {
                 return null;
             }
-            ApiResponse reply =
-                    ReadThrottle.runIfCheap(throttle -> {
-                        var view = new View(request, planner.apply(request), throttle);
-                        ApiResponse cached = view.cachedResponse();
-                        return view.withQueryMeta(cached == null ? view.buildResponse() : cached);
-                    });
+            ApiResponse reply = ReadThrottle.runIfCheap(throttle -> {
+                var view = new View(request, planner.apply(request), throttle);
+                ApiResponse cached = view.cachedResponse();
+                return view.withQueryMeta(cached == null ? view.buildResponse() : cached);
+            });
             return reply != null && (reply.content() == null || request.streamed()) ? reply : null;
         } catch (RuntimeException e) {
             // Return null so that the caller repeats the request on a thread that may block,
@@ -137,15 +129,13 @@ final class ReadResponder {
     }
 
     /**
-     * Returns whether the local state can serve the request. A restarted server has only its last
-     * snapshot, whose age is unknown. It therefore serves no reads, not even stale ones, until it
-     * has caught up with a leader once.
+     * Returns whether the local state can serve the request. A restarted server has only its last snapshot, whose age
+     * is unknown. It therefore serves no reads, not even stale ones, until it has caught up with a leader once.
      */
     boolean canServe(ServerRequest request, State state) {
-        boolean canServeStale =
-                request.consistency() == Consistency.STALE
-                        && state.index() > 0
-                        && consensus.lastContactMillis() != ReplicatedLog.NEVER;
+        boolean canServeStale = request.consistency() == Consistency.STALE
+                && state.index() > 0
+                && consensus.lastContactMillis() != ReplicatedLog.NEVER;
         return !closed && (canServeStale || consensus.isReadyLeader());
     }
 
@@ -163,15 +153,12 @@ final class ReadResponder {
         return bufferIfRequired(request, reply(request, readPlan));
     }
 
-    private ApiResponse reply(ServerRequest request, ReadPlan readPlan)
-            throws InterruptedException {
+    private ApiResponse reply(ServerRequest request, ReadPlan readPlan) throws InterruptedException {
         try {
-            return ReadThrottle.run(
-                    request,
-                    throttle -> {
-                        var view = new View(request, readPlan, throttle);
-                        return view.withQueryMeta(view.response());
-                    });
+            return ReadThrottle.run(request, throttle -> {
+                var view = new View(request, readPlan, throttle);
+                return view.withQueryMeta(view.response());
+            });
         } catch (ApiException e) {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
@@ -179,10 +166,7 @@ final class ReadResponder {
             throw e;
         } catch (RuntimeException e) {
             log.error(
-                    "failed to serve query: method={} name={}",
-                    request.route().name(),
-                    request.name(),
-                    e);
+                    "failed to serve query: method={} name={}", request.route().name(), request.name(), e);
             throw new ApiException(ApiException.Kind.INTERNAL, e.toString(), e);
         }
     }
@@ -203,8 +187,7 @@ final class ReadResponder {
             this.readPlan = readPlan;
             // Read the time since the last leader contact before reading the state, so that the
             // response never appears fresher than it is.
-            ageMillis =
-                    request.consistency() == Consistency.STALE ? consensus.lastContactMillis() : 0;
+            ageMillis = request.consistency() == Consistency.STALE ? consensus.lastContactMillis() : 0;
             state = store.current();
             // Check for each view, because the state may be discarded while a read is queued.
             if (!canServe(request, state)) {
@@ -216,9 +199,8 @@ final class ReadResponder {
         }
 
         /**
-         * Returns the part of the state that the caller may see. If the caller may see everything,
-         * this is the state itself. Otherwise, it is a new view that records whether it has hidden
-         * any row from the query.
+         * Returns the part of the state that the caller may see. If the caller may see everything, this is the state
+         * itself. Otherwise, it is a new view that records whether it has hidden any row from the query.
          */
         private State rows() {
             return access.visible(state, caller, request, throttle::countRow);
@@ -240,12 +222,12 @@ final class ReadResponder {
         }
 
         /**
-         * Returns the cached response, or null if there is none. The cache does not hold the body
-         * of a large response, so that body is generated again when the response is sent.
+         * Returns the cached response, or null if there is none. The cache does not hold the body of a large response,
+         * so that body is generated again when the response is sent.
          */
-        @Nullable ApiResponse cachedResponse() {
-            ApiResponse cached =
-                    readPlan.cached() ? cache.get(request, caller.rules(), version()) : null;
+        @Nullable
+        ApiResponse cachedResponse() {
+            ApiResponse cached = readPlan.cached() ? cache.get(request, caller.rules(), version()) : null;
             return cached == null || cached.content() == null
                     ? cached
                     : cached.withContent(out -> render(rows()).writeTo(out));
@@ -263,11 +245,9 @@ final class ReadResponder {
         @SuppressWarnings("ReferenceEquality")
         ApiResponse buildResponse() {
             State visibleState = rows();
-            int maxBytes =
-                    readPlan.cached() ? MAX_CACHED_RESPONSE_BYTES : MAX_UNCACHED_RESPONSE_BYTES;
+            int maxBytes = readPlan.cached() ? MAX_CACHED_RESPONSE_BYTES : MAX_UNCACHED_RESPONSE_BYTES;
             ApiResponse response = render(visibleState).buffered(maxBytes);
-            if (access.isFiltered(
-                    caller, request, visibleState != state && visibleState.hasHidden())) {
+            if (access.isFiltered(caller, request, visibleState != state && visibleState.hasHidden())) {
                 response = response.with(new ApiResponse.QueryMeta(true, 0, true, 0));
             }
             if (readPlan.cached()) {
@@ -277,30 +257,26 @@ final class ReadResponder {
         }
 
         /**
-         * Adds the query metadata: the index, whether a leader is known, and the time since the
-         * last contact with the leader.
+         * Adds the query metadata: the index, whether a leader is known, and the time since the last contact with the
+         * leader.
          */
         ApiResponse withQueryMeta(ApiResponse response) {
             StreamingBody content = response.content();
             // Only the leader serves default and consistent reads, so the leader can be unknown
             // only for a stale read.
-            boolean knowsLeader =
-                    request.consistency() != Consistency.STALE || consensus.leaderId().isPresent();
-            var meta =
-                    new ApiResponse.QueryMeta(
-                            response.queryMeta().filtered(),
-                            Math.max(1, Math.max(index, readPlan.aclIndex(state))),
-                            knowsLeader,
-                            ageMillis);
+            boolean knowsLeader = request.consistency() != Consistency.STALE
+                    || consensus.leaderId().isPresent();
+            var meta = new ApiResponse.QueryMeta(
+                    response.queryMeta().filtered(),
+                    Math.max(1, Math.max(index, readPlan.aclIndex(state))),
+                    knowsLeader,
+                    ageMillis);
             if (request.streamed() && content != null) {
                 return response.withContent(new ThrottledBody(store, content)).with(meta);
             }
-            if (request.streamed()
-                    && readPlan.cached()
-                    && response.body().length > MAX_INLINE_RESPONSE_BYTES) {
+            if (request.streamed() && readPlan.cached() && response.body().length > MAX_INLINE_RESPONSE_BYTES) {
                 var generator = new ThrottledBody(store, out -> render(rows()).writeTo(out));
-                return response.withContent(
-                                new WeakBody(new WeakReference<>(response.body()), generator))
+                return response.withContent(new WeakBody(new WeakReference<>(response.body()), generator))
                         .with(meta);
             }
             return response.with(meta);
@@ -308,8 +284,7 @@ final class ReadResponder {
     }
 
     /** Buffers a streamed response if the caller cannot consume a stream. */
-    private ApiResponse bufferIfRequired(ServerRequest request, ApiResponse reply)
-            throws InterruptedException {
+    private ApiResponse bufferIfRequired(ServerRequest request, ApiResponse reply) throws InterruptedException {
         if (reply.content() == null || request.streamed()) {
             return reply;
         }

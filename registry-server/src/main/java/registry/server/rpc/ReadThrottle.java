@@ -9,13 +9,13 @@ import registry.rpc.ServerRequest;
 /**
  * A throttle that keeps expensive reads from delaying other requests.
  *
- * <p>The size of a response does not reveal its cost, because a read may examine any number of rows
- * that ACLs then hide. A read therefore runs in up to two attempts, and must have no side effects:
+ * <p>The size of a response does not reveal its cost, because a read may examine any number of rows that ACLs then
+ * hide. A read therefore runs in up to two attempts, and must have no side effects:
  *
  * <ol>
- *   <li>The first attempt runs on the calling thread. It is aborted if it calls {@link
- *       #markExpensive}, or if it {@linkplain #countRow counts} more than {@link #MAX_CHEAP_ROWS}
- *       rows. Table reads count rows only if the caller has restricted permissions.
+ *   <li>The first attempt runs on the calling thread. It is aborted if it calls {@link #markExpensive}, or if it
+ *       {@linkplain #countRow counts} more than {@link #MAX_CHEAP_ROWS} rows. Table reads count rows only if the caller
+ *       has restricted permissions.
  *   <li>The second attempt runs as {@link ExpensiveWork}.
  * </ol>
  *
@@ -25,15 +25,12 @@ public final class ReadThrottle {
     private static final int MAX_CHEAP_ROWS = 256;
 
     /**
-     * The separator between the two parts of {@link ServerRequest#client}. The first part is the
-     * agent's host, and the second is the name of the client that called the agent.
+     * The separator between the two parts of {@link ServerRequest#client}. The first part is the agent's host, and the
+     * second is the name of the client that called the agent.
      */
     static final char AGENT_SEPARATOR = ' ';
 
-    /**
-     * The exception that aborts the first attempt of a read when the read turns out to be
-     * expensive.
-     */
+    /** The exception that aborts the first attempt of a read when the read turns out to be expensive. */
     private static final class ExpensiveReadException extends RuntimeException {
         ExpensiveReadException() {
             super(null, null, false, false);
@@ -49,8 +46,8 @@ public final class ReadThrottle {
     /**
      * Runs a read. Blocks if the read is expensive.
      *
-     * @throws ApiException OVERLOADED if no permit becomes available in time, or if the thread is
-     *     interrupted while it waits for one. The interrupt status stays set.
+     * @throws ApiException OVERLOADED if no permit becomes available in time, or if the thread is interrupted while it
+     *     waits for one. The interrupt status stays set.
      */
     public static <T> T run(ServerRequest request, Function<ReadThrottle, T> read) {
         T result = runIfCheap(read);
@@ -58,8 +55,8 @@ public final class ReadThrottle {
     }
 
     /**
-     * Runs the first attempt of a read on the calling thread. Returns null if the attempt was
-     * aborted because the read is expensive.
+     * Runs the first attempt of a read on the calling thread. Returns null if the attempt was aborted because the read
+     * is expensive.
      */
     static <T> @Nullable T runIfCheap(Function<ReadThrottle, T> read) {
         var throttle = new ReadThrottle();
@@ -94,9 +91,8 @@ public final class ReadThrottle {
     }
 
     /**
-     * Marks the read as expensive. During the first attempt, this method throws an exception that
-     * aborts the attempt, so that the read can be repeated on a platform thread. At any other time,
-     * it does nothing.
+     * Marks the read as expensive. During the first attempt, this method throws an exception that aborts the attempt,
+     * so that the read can be repeated on a platform thread. At any other time, it does nothing.
      */
     void markExpensive() {
         if (mayAbort) {

@@ -36,25 +36,25 @@ import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.Protocol;
 
 /**
- * The handler of RPC requests from agents and other servers. A request is charged to its connection
- * until it has reserved memory, and then runs on a virtual thread. A queued request and a running
- * read are interrupted when the caller cancels them or the connection closes.
+ * The handler of RPC requests from agents and other servers. A request is charged to its connection until it has
+ * reserved memory, and then runs on a virtual thread. A queued request and a running read are interrupted when the
+ * caller cancels them or the connection closes.
  */
 public final class RpcServer implements PeerConnection.Handler {
 
     private static final Logger log = LoggerFactory.getLogger(RpcServer.class);
 
-    private static final Executor THREADS = task -> Thread.ofVirtual().name("rpc-call").start(task);
+    private static final Executor THREADS =
+            task -> Thread.ofVirtual().name("rpc-call").start(task);
 
     /** The memory of a call without its request: its thread, its plan and its watches. */
     private static final int CALL_BYTES = 6 << 10;
 
     /**
-     * The size of a connection's queue at which further reads and large writes are rejected. A
-     * flood of the sending agent thus costs it neither the connection nor its check results.
+     * The size of a connection's queue at which further reads and large writes are rejected. A flood of the sending
+     * agent thus costs it neither the connection nor its check results.
      */
-    private static final long MAX_QUEUED_BYTES =
-            Math.min(40 << 20, MemoryBudget.CONNECTIONS.bytes() / 2);
+    private static final long MAX_QUEUED_BYTES = Math.min(40 << 20, MemoryBudget.CONNECTIONS.bytes() / 2);
 
     /** The copies of a request's strings that a read keeps, for example in its watches. */
     private static final int COPIES_PER_READ = 3;
@@ -82,12 +82,11 @@ public final class RpcServer implements PeerConnection.Handler {
      *
      * @param local handles requests that another server has already forwarded
      * @param router handles all other requests
-     * @param self supplies this server's WAN member entry, or supplies null if the handler serves
-     *     the LAN
+     * @param self supplies this server's WAN member entry, or supplies null if the handler serves the LAN
      * @param datacenters the datacenters to which requests may be forwarded
-     * @param isImporting whether the server has yet to import Consul's data. Until it has, its
-     *     state is not the site's, and anyone could bootstrap its ACLs. Every request other than a
-     *     status probe therefore fails with {@code NO_LEADER}, which callers retry.
+     * @param isImporting whether the server has yet to import Consul's data. Until it has, its state is not the site's,
+     *     and anyone could bootstrap its ACLs. Every request other than a status probe therefore fails with
+     *     {@code NO_LEADER}, which callers retry.
      */
     RpcServer(
             ServerClient local,
@@ -144,16 +143,13 @@ public final class RpcServer implements PeerConnection.Handler {
                     request.reply(new byte[0]);
                 }
                 case RpcCodec.STATUS ->
-                        request.reply(
-                                RpcCodec.status(
-                                        new RemoteServer.Status(
-                                                local.leaderAddress().orElse(""),
-                                                local.peers(),
-                                                local.freshness(),
-                                                datacenters.names(),
-                                                self.get())));
-                case RpcCodec.REQUEST ->
-                        dispatch(request, RpcCodec.RpcRequest.of(request.body(), routes));
+                    request.reply(RpcCodec.status(new RemoteServer.Status(
+                            local.leaderAddress().orElse(""),
+                            local.peers(),
+                            local.freshness(),
+                            datacenters.names(),
+                            self.get())));
+                case RpcCodec.REQUEST -> dispatch(request, RpcCodec.RpcRequest.of(request.body(), routes));
                 default -> throw ApiException.badRequest("rpc: unknown request type");
             }
         } catch (RpcCodec.MalformedFrameException | BufferUnderflowException e) {
@@ -180,11 +176,9 @@ public final class RpcServer implements PeerConnection.Handler {
             datacenters.in(frame.request().datacenter());
         }
         ServerRequest call = frame.request();
-        long bytes =
-                CALL_BYTES
-                        + COPIES_PER_READ * call.heapBytes()
-                        + (long) (WriteQuotas.COPIES_PER_BODY - COPIES_PER_READ)
-                                * call.body().length;
+        long bytes = CALL_BYTES
+                + COPIES_PER_READ * call.heapBytes()
+                + (long) (WriteQuotas.COPIES_PER_BODY - COPIES_PER_READ) * call.body().length;
         if (call.isWrite()) {
             new RemoteCall(request, frame, 0).admit(writes.forSize(bytes), bytes);
         } else {
@@ -208,33 +202,28 @@ public final class RpcServer implements PeerConnection.Handler {
     }
 
     /**
-     * Returns the request with the sending agent's host prepended to {@link ServerRequest#client},
-     * so that {@link ReadThrottle} can limit reads per agent. A forwarded request is returned
-     * unchanged, because the forwarding server has already added the prefix.
+     * Returns the request with the sending agent's host prepended to {@link ServerRequest#client}, so that
+     * {@link ReadThrottle} can limit reads per agent. A forwarded request is returned unchanged, because the forwarding
+     * server has already added the prefix.
      */
-    private static ServerRequest withAgent(
-            PeerConnection.Request request, RpcCodec.RpcRequest frame) {
+    private static ServerRequest withAgent(PeerConnection.Request request, RpcCodec.RpcRequest frame) {
         ServerRequest sent = frame.request();
         return frame.forwarded()
                 ? sent
-                : sent.withClient(
-                        request.connection().host() + ReadThrottle.AGENT_SEPARATOR + sent.client());
+                : sent.withClient(request.connection().host() + ReadThrottle.AGENT_SEPARATOR + sent.client());
     }
 
     /**
-     * Returns the response to a request. If another server has forwarded the request, this server
-     * handles it locally. Otherwise the router chooses the server.
+     * Returns the response to a request. If another server has forwarded the request, this server handles it locally.
+     * Otherwise the router chooses the server.
      */
-    private ApiResponse reply(RpcCodec.RpcRequest frame, ServerRequest serverRequest)
-            throws InterruptedException {
-        return frame.forwarded()
-                ? local.call(serverRequest)
-                : router.call(serverRequest, frame.leaderWaitMillis());
+    private ApiResponse reply(RpcCodec.RpcRequest frame, ServerRequest serverRequest) throws InterruptedException {
+        return frame.forwarded() ? local.call(serverRequest) : router.call(serverRequest, frame.leaderWaitMillis());
     }
 
     /**
-     * Serves a read. If a blocking query cannot reserve the memory to wait, it is served like any
-     * other read, and is rejected only if its result has not changed.
+     * Serves a read. If a blocking query cannot reserve the memory to wait, it is served like any other read, and is
+     * rejected only if its result has not changed.
      */
     private void read(PeerConnection.Request request, RpcCodec.RpcRequest frame, long bytes) {
         InetAddress agent = request.connection().address();
@@ -244,17 +233,15 @@ public final class RpcServer implements PeerConnection.Handler {
             new RemoteCall(request, frame, 0).start(permit);
             return;
         }
-        RpcCodec.RpcRequest nonBlocking =
-                minIndex == 0
-                        ? frame
-                        : new RpcCodec.RpcRequest(
-                                frame.forwarded(),
-                                frame.leaderWaitMillis(),
-                                frame.id(),
-                                frame.write(),
-                                frame.request().waiting(0, Duration.ZERO));
-        ApiResponse immediate =
-                (frame.forwarded() ? local : router).tryQuery(nonBlocking.request());
+        RpcCodec.RpcRequest nonBlocking = minIndex == 0
+                ? frame
+                : new RpcCodec.RpcRequest(
+                        frame.forwarded(),
+                        frame.leaderWaitMillis(),
+                        frame.id(),
+                        frame.write(),
+                        frame.request().waiting(0, Duration.ZERO));
+        ApiResponse immediate = (frame.forwarded() ? local : router).tryQuery(nonBlocking.request());
         if (immediate != null && requireChanged(immediate, minIndex).content() == null) {
             request.reply(RpcCodec.encodeResponse(immediate));
             return;
@@ -274,8 +261,7 @@ public final class RpcServer implements PeerConnection.Handler {
         return running == null ? null : running.get(id);
     }
 
-    private void fetchChunk(PeerConnection.Request request)
-            throws RpcCodec.MalformedFrameException {
+    private void fetchChunk(PeerConnection.Request request) throws RpcCodec.MalformedFrameException {
         RemoteCall read = running(request, RpcCodec.decodeAttemptId(request.body()));
         if (read == null) {
             throw new ApiException(
@@ -294,9 +280,7 @@ public final class RpcServer implements PeerConnection.Handler {
         private final Cancellation cancellation = new Cancellation();
         private final ChunkWriter chunks = new ChunkWriter();
 
-        /**
-         * The attempt ID of a read. A write has its own key, because it cannot be canceled by ID.
-         */
+        /** The attempt ID of a read. A write has its own key, because it cannot be canceled by ID. */
         private final Object key;
 
         /** The body to send in chunks, or null if the response fits in one frame. */
@@ -358,16 +342,13 @@ public final class RpcServer implements PeerConnection.Handler {
         /** Runs the call in the background, and closes the permit when the call has ended. */
         void start(ClientQuota.Permit permit) {
             request.release(0);
-            FairScheduler.REQUESTS.execute(
-                    serverRequest.client(),
-                    THREADS,
-                    () -> {
-                        try (permit) {
-                            run();
-                        } finally {
-                            unregister();
-                        }
-                    });
+            FairScheduler.REQUESTS.execute(serverRequest.client(), THREADS, () -> {
+                try (permit) {
+                    run();
+                } finally {
+                    unregister();
+                }
+            });
         }
 
         private void run() {
@@ -377,9 +358,7 @@ public final class RpcServer implements PeerConnection.Handler {
                 return;
             }
             request.reply(
-                    encodeResult(
-                            serverRequest.route().name(),
-                            serverRequest.isWrite() ? this::write : this::read));
+                    encodeResult(serverRequest.route().name(), serverRequest.isWrite() ? this::write : this::read));
             if (content != null) {
                 cancellation.begin();
                 chunks.write(streams, request.connection().address(), content);
@@ -387,8 +366,7 @@ public final class RpcServer implements PeerConnection.Handler {
         }
 
         private byte[] write() throws InterruptedException {
-            return RpcCodec.encodeResponse(
-                    WriteContext.as(frame.write(), () -> reply(frame, serverRequest)));
+            return RpcCodec.encodeResponse(WriteContext.as(frame.write(), () -> reply(frame, serverRequest)));
         }
 
         /** Returns the encoded response, or only its header if the body is fetched in chunks. */

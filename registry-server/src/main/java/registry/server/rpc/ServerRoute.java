@@ -20,19 +20,18 @@ import registry.server.state.State;
 /**
  * A route together with the endpoint method that handles it. Instances are immutable.
  *
- * <p>To add a route, create it with {@link #query}, {@link #leaderQuery} or {@link #write} and add
- * it to the endpoint's {@code ROUTES}. If the path starts with a slash, every agent then serves the
- * route over HTTP. If Java code calls the route, also assign it to a public constant.
+ * <p>To add a route, create it with {@link #query}, {@link #leaderQuery} or {@link #write} and add it to the endpoint's
+ * {@code ROUTES}. If the path starts with a slash, every agent then serves the route over HTTP. If Java code calls the
+ * route, also assign it to a public constant.
  *
- * <p>A route lists the query parameters that its handler reads. Agents forward only the listed
- * parameters, so reading any other parameter throws an exception.
+ * <p>A route lists the query parameters that its handler reads. Agents forward only the listed parameters, so reading
+ * any other parameter throws an exception.
  *
  * @param <E> the endpoint class
  */
 public final class ServerRoute<E> implements RpcRoute {
     /**
-     * The endpoint method that executes a write or a leader query. The method is also responsible
-     * for the ACL check.
+     * The endpoint method that executes a write or a leader query. The method is also responsible for the ACL check.
      */
     @FunctionalInterface
     public interface Handler<E> {
@@ -66,39 +65,30 @@ public final class ServerRoute<E> implements RpcRoute {
         QueryOptions DEFAULT = new QueryOptions() {};
 
         /**
-         * Returns whether the request is known in advance to be cheap enough to run on an I/O
-         * thread. Other requests run on an I/O thread only if their last response was small.
+         * Returns whether the request is known in advance to be cheap enough to run on an I/O thread. Other requests
+         * run on an I/O thread only if their last response was small.
          */
         default boolean isCheap(ServerRequest request) {
             return false;
         }
 
-        /**
-         * Returns the secret of the ACL token to use for this query, or empty to use the caller's
-         * token.
-         */
+        /** Returns the secret of the ACL token to use for this query, or empty to use the caller's token. */
         default Optional<String> tokenOverride(State state, ServerRequest request) {
             return Optional.empty();
         }
 
         /**
-         * Returns whether to send {@code X-Consul-Results-Filtered-By-ACLs} to a caller with
-         * restricted permissions.
+         * Returns whether to send {@code X-Consul-Results-Filtered-By-ACLs} to a caller with restricted permissions.
          *
          * @param rowsHidden whether ACLs hid any row that the query examined
          */
-        default boolean reportsFiltered(
-                CompiledPolicy rules, ServerRequest request, boolean rowsHidden) {
+        default boolean reportsFiltered(CompiledPolicy rules, ServerRequest request, boolean rowsHidden) {
             return rowsHidden;
         }
     }
 
-    /**
-     * The server-side implementation of a query: its ACL check, the function that plans the read,
-     * and its options.
-     */
-    record Query<E>(
-            Check<E> check, BiFunction<E, ServerRequest, ReadPlan> planner, QueryOptions options) {}
+    /** The server-side implementation of a query: its ACL check, the function that plans the read, and its options. */
+    record Query<E>(Check<E> check, BiFunction<E, ServerRequest, ReadPlan> planner, QueryOptions options) {}
 
     private final Kind kind;
     private final String method;
@@ -134,10 +124,7 @@ public final class ServerRoute<E> implements RpcRoute {
         this.query = query;
     }
 
-    /**
-     * Declares a query that any token may call. The query sees only the rows that the token may
-     * read.
-     */
+    /** Declares a query that any token may call. The query sees only the rows that the token may read. */
     public static <E> ServerRoute<E> query(
             String path, BiFunction<E, ServerRequest, ReadPlan> planner, String... params) {
         return query(path, Check.none(), planner, params);
@@ -145,50 +132,32 @@ public final class ServerRoute<E> implements RpcRoute {
 
     /** Declares a query with an ACL check. The query sees only the rows that the token may read. */
     public static <E> ServerRoute<E> query(
-            String path,
-            Check<E> check,
-            BiFunction<E, ServerRequest, ReadPlan> planner,
-            String... params) {
+            String path, Check<E> check, BiFunction<E, ServerRequest, ReadPlan> planner, String... params) {
         var query = new Query<>(check, planner, QueryOptions.DEFAULT);
-        return new ServerRoute<>(
-                Kind.QUERY,
-                "GET",
-                path,
-                List.of(params),
-                Set.of(RouteFlag.READ),
-                null,
-                null,
-                query);
+        return new ServerRoute<>(Kind.QUERY, "GET", path, List.of(params), Set.of(RouteFlag.READ), null, null, query);
     }
 
     /**
-     * Declares a query whose rows are not filtered by ACLs. The given {@code check} and {@code
-     * planner} must enforce all permissions themselves.
+     * Declares a query whose rows are not filtered by ACLs. The given {@code check} and {@code planner} must enforce
+     * all permissions themselves.
      */
     public static <E> ServerRoute<E> unfilteredQuery(
-            String path,
-            Check<E> check,
-            BiFunction<E, ServerRequest, ReadPlan> planner,
-            String... params) {
+            String path, Check<E> check, BiFunction<E, ServerRequest, ReadPlan> planner, String... params) {
         return query(path, check, planner, params).with(RouteFlag.UNFILTERED);
     }
 
     /** Declares a {@linkplain Kind#LEADER_QUERY leader query}. It must not change any state. */
-    public static <E> ServerRoute<E> leaderQuery(
-            String method, String path, Handler<E> handler, String... params) {
-        return new ServerRoute<>(
-                Kind.LEADER_QUERY, method, path, List.of(params), Set.of(), null, handler, null);
+    public static <E> ServerRoute<E> leaderQuery(String method, String path, Handler<E> handler, String... params) {
+        return new ServerRoute<>(Kind.LEADER_QUERY, method, path, List.of(params), Set.of(), null, handler, null);
     }
 
     /** Declares a {@linkplain Kind#WRITE write}. */
-    public static <E> ServerRoute<E> write(
-            String method, String path, Handler<E> handler, String... params) {
+    public static <E> ServerRoute<E> write(String method, String path, Handler<E> handler, String... params) {
         if (method.equals("GET")) {
             throw new IllegalArgumentException(
                     "GET " + path + " cannot be a write: declare it as a query or a leader query");
         }
-        return new ServerRoute<>(
-                Kind.WRITE, method, path, List.of(params), Set.of(), null, handler, null);
+        return new ServerRoute<>(Kind.WRITE, method, path, List.of(params), Set.of(), null, handler, null);
     }
 
     /** Returns a copy with additional flags. */
@@ -196,14 +165,7 @@ public final class ServerRoute<E> implements RpcRoute {
         var all = EnumSet.of(flag, more);
         all.addAll(flags);
         return new ServerRoute<>(
-                kind,
-                method,
-                path,
-                params,
-                Collections.unmodifiableSet(all),
-                timerName,
-                handler,
-                query);
+                kind, method, path, params, Collections.unmodifiableSet(all), timerName, handler, query);
     }
 
     /** Returns a copy of this query route with the given options. */
@@ -213,16 +175,15 @@ public final class ServerRoute<E> implements RpcRoute {
     }
 
     /**
-     * Returns a copy of this write route with a latency metric. Agents record the duration of each
-     * request in that metric.
+     * Returns a copy of this write route with a latency metric. Agents record the duration of each request in that
+     * metric.
      */
     public ServerRoute<E> timedAs(String metric) {
         return new ServerRoute<>(kind, method, path, params, flags, metric, handler, query);
     }
 
     /**
-     * Returns the query options of a request's route, or the default options if the route is not
-     * declared as a query.
+     * Returns the query options of a request's route, or the default options if the route is not declared as a query.
      */
     public static QueryOptions queryOptions(ServerRequest request) {
         return request.route() instanceof ServerRoute<?> route && route.query != null
@@ -240,8 +201,7 @@ public final class ServerRoute<E> implements RpcRoute {
     Handler<E> handler() {
         if (handler == null) {
             throw new IllegalStateException(
-                    name
-                            + " has no handler because the route is neither a write nor a leader query");
+                    name + " has no handler because the route is neither a write nor a leader query");
         }
         return handler;
     }

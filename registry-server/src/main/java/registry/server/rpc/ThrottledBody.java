@@ -12,13 +12,12 @@ import registry.rpc.StreamingBody;
 import registry.server.state.StateStore;
 
 /**
- * A response body that is generated from an immutable version of the replicated state while the
- * client reads the response. The number of threads that generate such bodies is limited to half the
- * number of CPUs (at least one), so that small requests are not starved.
+ * A response body that is generated from an immutable version of the replicated state while the client reads the
+ * response. The number of threads that generate such bodies is limited to half the number of CPUs (at least one), so
+ * that small requests are not starved.
  *
- * <p>A slow client keeps the old state in memory, including rows that have since been replaced or
- * deleted. When those rows may exceed an eighth of the heap, and half of the heap is in use, the
- * writing thread is interrupted.
+ * <p>A slow client keeps the old state in memory, including rows that have since been replaced or deleted. When those
+ * rows may exceed an eighth of the heap, and half of the heap is in use, the writing thread is interrupted.
  */
 public final class ThrottledBody implements StreamingBody {
     private static final Semaphore CPU_PERMITS =

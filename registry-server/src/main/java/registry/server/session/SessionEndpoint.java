@@ -33,41 +33,33 @@ import registry.server.state.Tx;
 /** The {@code /v1/session} endpoints. Their behavior is based on Consul 1.9.8. */
 public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration minTtl) {
     /**
-     * The number of TTL periods after which a session expires unless it is renewed. The extra time
-     * is needed because Consul clients may wait a full TTL before they renew.
+     * The number of TTL periods after which a session expires unless it is renewed. The extra time is needed because
+     * Consul clients may wait a full TTL before they renew.
      */
     public static final int GRACE_TTLS = 2;
 
-    public static final ServerRoute<SessionEndpoint> CREATE =
-            ServerRoute.write(
-                            "PUT",
-                            "/v1/session/create",
-                            SessionEndpoint::create,
-                            RpcRoute.AGENT_PARAM)
-                    .with(RouteFlag.NAMESPACED)
-                    .timedAs("session.apply");
+    public static final ServerRoute<SessionEndpoint> CREATE = ServerRoute.write(
+                    "PUT", "/v1/session/create", SessionEndpoint::create, RpcRoute.AGENT_PARAM)
+            .with(RouteFlag.NAMESPACED)
+            .timedAs("session.apply");
 
-    public static final ServerRoute<SessionEndpoint> DESTROY =
-            ServerRoute.write("PUT", "/v1/session/destroy/", SessionEndpoint::destroy)
-                    .with(RouteFlag.NAMESPACED)
-                    .timedAs("session.apply");
+    public static final ServerRoute<SessionEndpoint> DESTROY = ServerRoute.write(
+                    "PUT", "/v1/session/destroy/", SessionEndpoint::destroy)
+            .with(RouteFlag.NAMESPACED)
+            .timedAs("session.apply");
 
-    public static final ServerRoute<SessionEndpoint> RENEW =
-            ServerRoute.write("PUT", "/v1/session/renew/", SessionEndpoint::renew)
-                    .with(RouteFlag.NAMESPACED, RouteFlag.FREQUENT)
-                    .timedAs("session.renew");
+    public static final ServerRoute<SessionEndpoint> RENEW = ServerRoute.write(
+                    "PUT", "/v1/session/renew/", SessionEndpoint::renew)
+            .with(RouteFlag.NAMESPACED, RouteFlag.FREQUENT)
+            .timedAs("session.renew");
 
-    public static final List<ServerRoute<SessionEndpoint>> ROUTES =
-            List.of(
-                    CREATE,
-                    DESTROY,
-                    RENEW,
-                    ServerRoute.query("/v1/session/info/", SessionEndpoint::info)
-                            .with(RouteFlag.NAMESPACED),
-                    ServerRoute.query("/v1/session/node/", SessionEndpoint::node)
-                            .with(RouteFlag.NAMESPACED, RouteFlag.OF_NODE),
-                    ServerRoute.query("/v1/session/list", SessionEndpoint::list)
-                            .with(RouteFlag.NAMESPACED));
+    public static final List<ServerRoute<SessionEndpoint>> ROUTES = List.of(
+            CREATE,
+            DESTROY,
+            RENEW,
+            ServerRoute.query("/v1/session/info/", SessionEndpoint::info).with(RouteFlag.NAMESPACED),
+            ServerRoute.query("/v1/session/node/", SessionEndpoint::node).with(RouteFlag.NAMESPACED, RouteFlag.OF_NODE),
+            ServerRoute.query("/v1/session/list", SessionEndpoint::list).with(RouteFlag.NAMESPACED));
 
     private static final Duration MAX_TTL = Duration.ofHours(24);
     private static final long DEFAULT_LOCK_DELAY_NANOS = Duration.ofSeconds(15).toNanos();
@@ -78,9 +70,8 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
 
     /** Creates a session with a server-generated ID. */
     ApiResponse create(State state, Authorizer caller, ServerRequest request) {
-        Session session =
-                RequestBodyDecoder.readOptional(
-                        request.body(), body -> session(body, request.first(RpcRoute.AGENT_PARAM)));
+        Session session = RequestBodyDecoder.readOptional(
+                request.body(), body -> session(body, request.first(RpcRoute.AGENT_PARAM)));
         caller.require(writePermission(state, session), session.node());
         if (session.node().isEmpty()) {
             throw ApiException.rejected("Must provide Node");
@@ -106,38 +97,34 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         List<String> nodeChecks = nodeChecks(body, "NodeChecks");
         List<String> legacyChecks = nodeChecks(body, "Checks");
         boolean hasServiceChecks = body.has("ServiceChecks");
-        List<Session.ServiceCheck> serviceChecks =
-                body.list("ServiceChecks", Session.ServiceCheck.class);
+        List<Session.ServiceCheck> serviceChecks = body.list("ServiceChecks", Session.ServiceCheck.class);
         String behavior = body.text("Behavior");
-        var session =
-                new Session(
-                        UUID.randomUUID().toString(),
-                        body.text("Name"),
-                        Objects.requireNonNullElse(
-                                body.optional("Node", String.class), defaultNode),
-                        lockDelay(body.optional("LockDelay", Duration.class)),
-                        behavior.isEmpty() ? Session.RELEASE : behavior,
-                        body.text("TTL"),
-                        combineChecks(legacyChecks, nodeChecks),
-                        hasServiceChecks ? serviceChecks : null,
-                        /* createIndex= */ 0,
-                        /* modifyIndex= */ 0);
+        var session = new Session(
+                UUID.randomUUID().toString(),
+                body.text("Name"),
+                Objects.requireNonNullElse(body.optional("Node", String.class), defaultNode),
+                lockDelay(body.optional("LockDelay", Duration.class)),
+                behavior.isEmpty() ? Session.RELEASE : behavior,
+                body.text("TTL"),
+                combineChecks(legacyChecks, nodeChecks),
+                hasServiceChecks ? serviceChecks : null,
+                /* createIndex= */ 0,
+                /* modifyIndex= */ 0);
         body.ignore("ID", "Datacenter", "CreateIndex", "ModifyIndex");
         return session;
     }
 
     /**
-     * Returns the check IDs in the named field of the request body, or only {@code serfHealth} if
-     * the field is absent.
+     * Returns the check IDs in the named field of the request body, or only {@code serfHealth} if the field is absent.
      */
     private static List<String> nodeChecks(RequestBodyDecoder body, String name) {
         return body.has(name) ? body.list(name, String.class) : DEFAULT_CHECKS;
     }
 
     /**
-     * Combines {@code Checks} ({@code legacyChecks}) and {@code NodeChecks} into the node checks of
-     * a session. Returns an empty list if either list is empty. If {@code legacyChecks} has its
-     * default value, returns {@code nodeChecks}. Otherwise, returns the union of both lists.
+     * Combines {@code Checks} ({@code legacyChecks}) and {@code NodeChecks} into the node checks of a session. Returns
+     * an empty list if either list is empty. If {@code legacyChecks} has its default value, returns {@code nodeChecks}.
+     * Otherwise, returns the union of both lists.
      *
      * <p>Source: {@code fixupEmptySessionChecks} and {@code Session.CheckIDs} in Consul.
      */
@@ -147,7 +134,9 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         }
         return legacyChecks.equals(DEFAULT_CHECKS)
                 ? nodeChecks
-                : Stream.concat(legacyChecks.stream(), nodeChecks.stream()).distinct().toList();
+                : Stream.concat(legacyChecks.stream(), nodeChecks.stream())
+                        .distinct()
+                        .toList();
     }
 
     private static long lockDelay(@Nullable Duration delay) {
@@ -168,8 +157,7 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         try {
             ttl = GoDuration.parse(text);
         } catch (IllegalArgumentException e) {
-            throw ApiException.rejected(
-                    "Session TTL '%s' invalid: time: invalid duration \"%s\"", text, text);
+            throw ApiException.rejected("Session TTL '%s' invalid: time: invalid duration \"%s\"", text, text);
         }
         if (!ttl.isZero() && (ttl.compareTo(minTtl) < 0 || ttl.compareTo(MAX_TTL) > 0)) {
             throw ApiException.rejected(
@@ -197,25 +185,22 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     /**
-     * Proposes a command if the caller has {@code session:write} on at least one node, or if ACLs
-     * are in warn mode. Otherwise evaluates the command locally, so that unauthorized callers
-     * cannot append to the Raft log. A command that is evaluated locally never changes the state:
-     * either it is denied, or the session does not exist.
+     * Proposes a command if the caller has {@code session:write} on at least one node, or if ACLs are in warn mode.
+     * Otherwise evaluates the command locally, so that unauthorized callers cannot append to the Raft log. A command
+     * that is evaluated locally never changes the state: either it is denied, or the session does not exist.
      */
     private <R> R submit(State state, Authorizer caller, SessionOp<R> op) {
         CompiledPolicy rules = caller.rules();
-        return rules.isWarnMode()
-                        || rules.grantsAnyWithPrefix(Permission.write(Resource.SESSION, ""))
+        return rules.isWarnMode() || rules.grantsAnyWithPrefix(Permission.write(Resource.SESSION, ""))
                 ? proposer.propose(op)
                 : op.apply(new Tx(state, state.index(), state.time()));
     }
 
     /**
-     * Returns the session ID in the request, after checking that the caller may write that session.
-     * An unknown session requires no permission.
+     * Returns the session ID in the request, after checking that the caller may write that session. An unknown session
+     * requires no permission.
      */
-    private static String authorizedSessionId(
-            State state, Authorizer caller, ServerRequest request) {
+    private static String authorizedSessionId(State state, Authorizer caller, ServerRequest request) {
         String id = id(request);
         SessionRow row = state.get(SessionTable.SESSIONS, id);
         if (row != null) {
@@ -225,8 +210,7 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     private static Permission writePermission(State state, Session session) {
-        return Permission.write(
-                Resource.SESSION, CatalogTable.storedNodeName(state, session.node()));
+        return Permission.write(Resource.SESSION, CatalogTable.storedNodeName(state, session.node()));
     }
 
     private static String id(ServerRequest request) {
@@ -236,8 +220,8 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     }
 
     /**
-     * Serves {@code /v1/session/info/ID}: a list that contains the session, or an empty list if the
-     * session does not exist.
+     * Serves {@code /v1/session/info/ID}: a list that contains the session, or an empty list if the session does not
+     * exist.
      */
     public ReadPlan info(ServerRequest request) {
         String id = id(request);
@@ -256,9 +240,8 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
     private static ReadPlan sessions(Function<Table<SessionRow>, Stream<SessionRow>> selector) {
         return ReadPlan.of(
                 SessionTable.SESSIONS.name(),
-                (state, _) ->
-                        selector.apply(state.table(SessionTable.SESSIONS))
-                                .map(SessionRow::session)
-                                .toList());
+                (state, _) -> selector.apply(state.table(SessionTable.SESSIONS))
+                        .map(SessionRow::session)
+                        .toList());
     }
 }

@@ -27,12 +27,10 @@ public final class SessionFeature implements Feature {
     public List<TableSpec<?>> tables() {
         // Admit a limited number of new sessions even if the heap is full, because an application
         // needs a new session to fail over.
-        return List.of(
-                TableSpec.filtered(
-                        SessionTable.SESSIONS,
-                        SessionFeature::canRead,
-                        MemoryAccounting.applicationData(SessionFeature::estimateBytes)
-                                .admittingRowsWhenFull()));
+        return List.of(TableSpec.filtered(
+                SessionTable.SESSIONS,
+                SessionFeature::canRead,
+                MemoryAccounting.applicationData(SessionFeature::estimateBytes).admittingRowsWhenFull()));
     }
 
     @Override
@@ -40,48 +38,39 @@ public final class SessionFeature implements Feature {
         return List.of(
                 CommandType.of(5, SessionOp.Create.class, ResultType.STRING),
                 CommandType.of(6, SessionOp.Destroy.class, ResultType.BOOLEAN),
-                CommandType.of(
-                        7,
-                        SessionOp.Renew.class,
-                        new ResultType.AsJson<>("Session", Session.class)),
+                CommandType.of(7, SessionOp.Renew.class, new ResultType.AsJson<>("Session", Session.class)),
                 CommandType.of(8, SessionOp.Expire.class, ResultType.INTEGER),
                 CommandType.of(9, SessionOp.ResetTtls.class, ResultType.INTEGER));
     }
 
     @Override
     public List<EndpointSpec<?>> endpoints() {
-        return List.of(
-                new EndpointSpec<>(
-                        SessionEndpoint.ROUTES,
-                        server ->
-                                new SessionEndpoint(
-                                        server.requestProposer(),
-                                        timers(server),
-                                        server.config().options().sessionTtlMin())));
+        return List.of(new EndpointSpec<>(
+                SessionEndpoint.ROUTES,
+                server -> new SessionEndpoint(
+                        server.requestProposer(),
+                        timers(server),
+                        server.config().options().sessionTtlMin())));
     }
 
     @Override
     public List<LeaderTask> leaderTasks(ServerContext server) {
         SessionTimers timers = timers(server);
         var lastTerm = new AtomicLong();
-        return List.of(
-                new LeaderTask(
-                        "sessions",
-                        term -> {
-                            // Restart all TTLs once per term, because a new leader cannot know
-                            // which renewals failed to reach the previous leader.
-                            if (lastTerm.get() != term && timers.nextDeadline().isPresent()) {
-                                server.internalProposer().propose(new SessionOp.ResetTtls(term));
-                            }
-                            lastTerm.set(term);
-                            return expireSessions(server, timers);
-                        }));
+        return List.of(new LeaderTask("sessions", term -> {
+            // Restart all TTLs once per term, because a new leader cannot know
+            // which renewals failed to reach the previous leader.
+            if (lastTerm.get() != term && timers.nextDeadline().isPresent()) {
+                server.internalProposer().propose(new SessionOp.ResetTtls(term));
+            }
+            lastTerm.set(term);
+            return expireSessions(server, timers);
+        }));
     }
 
     /**
-     * Expires the sessions that are due, and returns the delay until the next run. The command
-     * checks each deadline again when it is applied, so a session survives if a renewal precedes
-     * the command in the Raft log.
+     * Expires the sessions that are due, and returns the delay until the next run. The command checks each deadline
+     * again when it is applied, so a session survives if a renewal precedes the command in the Raft log.
      */
     private static Duration expireSessions(ServerContext server, SessionTimers timers) {
         List<String> due = timers.due();
@@ -96,9 +85,7 @@ public final class SessionFeature implements Feature {
         return server.components()
                 .get(
                         SessionTimers.class,
-                        () ->
-                                new SessionTimers(
-                                        server.store(), server.clusterTime(), server.clock()));
+                        () -> new SessionTimers(server.store(), server.clusterTime(), server.clock()));
     }
 
     private static boolean canRead(Authorizer caller, SessionRow row) {

@@ -15,21 +15,15 @@ public final class SessionTable {
     static final TableDef.SecondaryIndex<SessionRow> BY_NODE =
             new TableDef.SecondaryIndex<>(row -> Keys.fold(row.session().node()));
 
-    public static final TableDef<SessionRow> SESSIONS =
-            TableDef.of("sessions", SessionRow.class, row -> row.session().id(), List.of(BY_NODE))
-                    .ownedBy(row -> row.session().node())
-                    .restoredBy(
-                            (row, current, offset) ->
-                                    new SessionRow(
-                                            row.session()
-                                                    .withIndexes(
-                                                            row.session().createIndex(),
-                                                            offset.index()),
-                                            row.graceMillis(),
-                                            row.graceMillis() == 0
-                                                    ? 0
-                                                    : row.deadline() + offset.timeShift()),
-                            "sessions");
+    public static final TableDef<SessionRow> SESSIONS = TableDef.of(
+                    "sessions", SessionRow.class, row -> row.session().id(), List.of(BY_NODE))
+            .ownedBy(row -> row.session().node())
+            .restoredBy(
+                    (row, current, offset) -> new SessionRow(
+                            row.session().withIndexes(row.session().createIndex(), offset.index()),
+                            row.graceMillis(),
+                            row.graceMillis() == 0 ? 0 : row.deadline() + offset.timeShift()),
+                    "sessions");
 
     private SessionTable() {}
 
@@ -46,14 +40,13 @@ public final class SessionTable {
     }
 
     public static void invalidateForNode(Tx tx, String node) {
-        List.copyOf(tx.table(SESSIONS).group(BY_NODE, Keys.fold(node)).values())
-                .forEach(row -> invalidate(tx, row));
+        List.copyOf(tx.table(SESSIONS).group(BY_NODE, Keys.fold(node)).values()).forEach(row -> invalidate(tx, row));
     }
 
     /** Moves the sessions of a node that was renamed. */
     public static void moveToNode(Tx tx, String oldName, String newName) {
-        for (SessionRow row :
-                List.copyOf(tx.table(SESSIONS).group(BY_NODE, Keys.fold(oldName)).values())) {
+        for (SessionRow row : List.copyOf(
+                tx.table(SESSIONS).group(BY_NODE, Keys.fold(oldName)).values())) {
             Session old = row.session();
             Session moved = withNode(old, newName).withIndexes(old.createIndex(), tx.index());
             tx.put(SESSIONS, new SessionRow(moved, row.graceMillis(), row.deadline()));
@@ -79,7 +72,8 @@ public final class SessionTable {
     public static void invalidateForCheck(Tx tx, HealthCheck check) {
         String id = Keys.fold(check.checkId());
         List.copyOf(tx.table(SESSIONS).group(BY_NODE, Keys.fold(check.node())).values()).stream()
-                .filter(row -> checks(row.session()).anyMatch(each -> Keys.fold(each).equals(id)))
+                .filter(row ->
+                        checks(row.session()).anyMatch(each -> Keys.fold(each).equals(id)))
                 .forEach(row -> invalidate(tx, row));
     }
 

@@ -14,22 +14,21 @@ import registry.server.state.StateStore;
 /**
  * Tracks when the leader should propose the expiration of each session. This class is thread-safe.
  *
- * <p>A session's deadline in the replicated state is measured from the time at which the last
- * renewal was proposed. The client, however, measures the TTL from the time at which it receives
- * the response, and a slow disk can delay the response by more than the TTL. The leader therefore
- * does not expire a session while a renewal is in progress, and restarts the session's timer when
- * the renewal completes.
+ * <p>A session's deadline in the replicated state is measured from the time at which the last renewal was proposed. The
+ * client, however, measures the TTL from the time at which it receives the response, and a slow disk can delay the
+ * response by more than the TTL. The leader therefore does not expire a session while a renewal is in progress, and
+ * restarts the session's timer when the renewal completes.
  *
- * <p>The timers do not need to be replicated. They can only delay an expiration, and a new leader
- * restarts the TTL of every session.
+ * <p>The timers do not need to be replicated. They can only delay an expiration, and a new leader restarts the TTL of
+ * every session.
  */
 public final class SessionTimers {
     /**
      * The timer of one session.
      *
      * @param renewals the number of renewals in progress
-     * @param deadline the earliest time at which the session may expire, in cluster time ({@link
-     *     registry.server.state.State#time})
+     * @param deadline the earliest time at which the session may expire, in cluster time
+     *     ({@link registry.server.state.State#time})
      */
     private record Timer(int renewals, long deadline) {
         Timer plus(Timer other) {
@@ -42,9 +41,7 @@ public final class SessionTimers {
     private final Clock clock;
     private final Map<String, Timer> timers = new ConcurrentHashMap<>();
 
-    /**
-     * @param time supplies the leader's current {@link registry.server.state.State#time}
-     */
+    /** @param time supplies the leader's current {@link registry.server.state.State#time} */
     public SessionTimers(StateStore store, LongSupplier time, Clock clock) {
         this.store = store;
         this.time = time;
@@ -52,9 +49,8 @@ public final class SessionTimers {
     }
 
     /**
-     * Runs an action that creates or renews a session, and returns its result. The session is not
-     * reported as due while the action runs. Its timer restarts when the action ends, even if the
-     * action fails.
+     * Runs an action that creates or renews a session, and returns its result. The session is not reported as due while
+     * the action runs. Its timer restarts when the action ends, even if the action fails.
      */
     <T> T renewing(String id, Supplier<T> renewal) {
         long startNanos = clock.nanos();
@@ -114,7 +110,6 @@ public final class SessionTimers {
     }
 
     private void removeIfUnused(String id) {
-        timers.computeIfPresent(
-                id, (_, timer) -> timer.renewals() == 0 && !exists(id) ? null : timer);
+        timers.computeIfPresent(id, (_, timer) -> timer.renewals() == 0 && !exists(id) ? null : timer);
     }
 }

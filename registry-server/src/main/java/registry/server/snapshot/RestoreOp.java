@@ -29,10 +29,9 @@ public sealed interface RestoreOp extends Op<Boolean> {
             }
             int next = last == null ? 0 : last.part() + 1;
             if (part > next) {
-                throw ApiException.rejected(
-                        "failed to restore snapshot: part "
-                                + next
-                                + " is missing because the upload timed out or another restore started; try again");
+                throw ApiException.rejected("failed to restore snapshot: part "
+                        + next
+                        + " is missing because the upload timed out or another restore started; try again");
             }
             if (part == next) {
                 tx.put(RestoreTable.PARTS, new RestoreChunk(restore, part, bytes, tx.time()));
@@ -42,8 +41,8 @@ public sealed interface RestoreOp extends Op<Boolean> {
     }
 
     /**
-     * A command that replaces the state with the contents of an uploaded snapshot archive. The
-     * archive must already be staged in {@code parts} chunks.
+     * A command that replaces the state with the contents of an uploaded snapshot archive. The archive must already be
+     * staged in {@code parts} chunks.
      */
     record Commit(String restore, int parts) implements RestoreOp {
         @Override

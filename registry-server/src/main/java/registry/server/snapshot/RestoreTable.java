@@ -16,15 +16,14 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * The staging table for snapshot restores. The archive is replicated through the Raft log in
- * chunks, one restore at a time. A single command then replaces the state atomically, so an
- * incomplete restore changes nothing.
+ * The staging table for snapshot restores. The archive is replicated through the Raft log in chunks, one restore at a
+ * time. A single command then replaces the state atomically, so an incomplete restore changes nothing.
  */
 @Deterministic
 public final class RestoreTable {
     /**
-     * The uploaded chunks of a snapshot archive that is waiting to be restored. Snapshot archives
-     * do not contain this table.
+     * The uploaded chunks of a snapshot archive that is waiting to be restored. Snapshot archives do not contain this
+     * table.
      */
     public static final TableDef<RestoreChunk> PARTS =
             TableDef.of("restore-parts", RestoreChunk.class, RestoreChunk::key, List.of());
@@ -33,8 +32,8 @@ public final class RestoreTable {
     private static final long UPLOAD_TIMEOUT_MILLIS = 60_000;
 
     /**
-     * The heap that a restored key needs in addition to its encoded size, including the temporary
-     * copies that a restore makes.
+     * The heap that a restored key needs in addition to its encoded size, including the temporary copies that a restore
+     * makes.
      */
     private static final long KEY_OVERHEAD_BYTES = 300;
 
@@ -48,10 +47,7 @@ public final class RestoreTable {
 
     private RestoreTable() {}
 
-    /**
-     * Returns the ID of the staged restore if its upload has timed out by {@code time}, or null
-     * otherwise.
-     */
+    /** Returns the ID of the staged restore if its upload has timed out by {@code time}, or null otherwise. */
     public static @Nullable String abandoned(StateView state, long time) {
         RestoreChunk last = last(state);
         return last != null && last.time() + UPLOAD_TIMEOUT_MILLIS <= time ? last.restore() : null;
@@ -63,16 +59,14 @@ public final class RestoreTable {
     }
 
     static InputStream archive(StateView state, String restore) {
-        return new SequenceInputStream(
-                Collections.enumeration(
-                        state.table(PARTS).below(restore + "/").stream()
-                                .map(part -> new ByteArrayInputStream(part.bytes()))
-                                .toList()));
+        return new SequenceInputStream(Collections.enumeration(state.table(PARTS).below(restore + "/").stream()
+                .map(part -> new ByteArrayInputStream(part.bytes()))
+                .toList()));
     }
 
     /**
-     * Estimates the heap that the rows of a staged archive need once restored, in bytes. Returns 0
-     * if the archive is invalid.
+     * Estimates the heap that the rows of a staged archive need once restored, in bytes. Returns 0 if the archive is
+     * invalid.
      */
     public static long heapBytes(StateView state, String restore) {
         try {
@@ -87,19 +81,16 @@ public final class RestoreTable {
         long bytes = 0;
         for (StateCodec.Size table : archive.tables()) {
             boolean holdsKeys =
-                    table.table().equals(KvTable.PAIRS.name())
-                            || table.table().equals(KvTable.TOMBSTONES.name());
-            bytes +=
-                    table.bytes()
-                            + table.rows() * (holdsKeys ? KEY_OVERHEAD_BYTES : ROW_OVERHEAD_BYTES);
+                    table.table().equals(KvTable.PAIRS.name()) || table.table().equals(KvTable.TOMBSTONES.name());
+            bytes += table.bytes() + table.rows() * (holdsKeys ? KEY_OVERHEAD_BYTES : ROW_OVERHEAD_BYTES);
         }
         return bytes;
     }
 
     /**
-     * Estimates the heap that is lost at the ends of regions, because a value cannot span two of
-     * them. It is up to a third of the size of large values, and no measurement includes it. The
-     * estimate for restored rows covers it, because encoded values are a third larger.
+     * Estimates the heap that is lost at the ends of regions, because a value cannot span two of them. It is up to a
+     * third of the size of large values, and no measurement includes it. The estimate for restored rows covers it,
+     * because encoded values are a third larger.
      */
     public static long paddingBytes(StateView state) {
         long bytes = 0;

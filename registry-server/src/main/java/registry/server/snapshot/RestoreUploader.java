@@ -8,16 +8,13 @@ import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.rpc.ServerClient;
 
-/**
- * The client side of a restore, which uploads an archive to the servers in chunks and then commits
- * it.
- */
+/** The client side of a restore, which uploads an archive to the servers in chunks and then commits it. */
 public final class RestoreUploader {
     private static final Logger log = LoggerFactory.getLogger(RestoreUploader.class);
 
     /**
-     * The size of an uploaded chunk. Base64 encoding makes a chunk one third larger, and the
-     * resulting Raft log entry is still below 1 MB. Four chunks fit in a heap region of 2 MiB.
+     * The size of an uploaded chunk. Base64 encoding makes a chunk one third larger, and the resulting Raft log entry
+     * is still below 1 MB. Four chunks fit in a heap region of 2 MiB.
      */
     private static final int CHUNK_BYTES = 500 << 10;
 
@@ -29,8 +26,8 @@ public final class RestoreUploader {
     }
 
     /**
-     * Checks that every server has enough heap for a restore. The leader repeats the check before
-     * it commits, but by then the upload has taken memory from other writes.
+     * Checks that every server has enough heap for a restore. The leader repeats the check before it commits, but by
+     * then the upload has taken memory from other writes.
      *
      * @param archiveBytes the size of the archive's file
      * @throws ApiException if a heap is too small, or the servers cannot be reached
@@ -42,8 +39,7 @@ public final class RestoreUploader {
     }
 
     /**
-     * Uploads an archive and blocks until it has replaced the state. The state is replaced
-     * completely or not at all.
+     * Uploads an archive and blocks until it has replaced the state. The state is replaced completely or not at all.
      *
      * @param archive an archive that the caller has verified
      * @throws ApiException if the servers reject the archive or cannot be reached
@@ -72,24 +68,18 @@ public final class RestoreUploader {
     /**
      * Deletes the staged chunks.
      *
-     * @throws ApiException if the caller may not restore snapshots, or the servers cannot be
-     *     reached
+     * @throws ApiException if the caller may not restore snapshots, or the servers cannot be reached
      */
     public void drop() {
         servers.write(SnapshotEndpoint.DROP, new RestoreOp.Drop(id));
     }
 
-    /**
-     * Tries to delete the staged chunks. If that fails, the leader deletes them after a timeout.
-     */
+    /** Tries to delete the staged chunks. If that fails, the leader deletes them after a timeout. */
     private void abort() {
         try {
             drop();
         } catch (ApiException e) {
-            log.debug(
-                    "failed to discard staged snapshot chunks: restore={} error=\"{}\"",
-                    id,
-                    e.text());
+            log.debug("failed to discard staged snapshot chunks: restore={} error=\"{}\"", id, e.text());
         }
     }
 }

@@ -28,12 +28,12 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * The file format of the snapshots that users save. It is a gzip stream of a magic number, the
- * version, the metadata (length and JSON), the restorable tables, and the SHA-256 of all preceding
- * bytes. Archives are written and read as streams.
+ * The file format of the snapshots that users save. It is a gzip stream of a magic number, the version, the metadata
+ * (length and JSON), the restorable tables, and the SHA-256 of all preceding bytes. Archives are written and read as
+ * streams.
  *
- * <p>An archive includes the cluster time of its state, so the remaining time of each deadline can
- * be computed in any cluster that restores it.
+ * <p>An archive includes the cluster time of its state, so the remaining time of each deadline can be computed in any
+ * cluster that restores it.
  */
 @Deterministic
 public final class SnapshotArchive {
@@ -51,19 +51,17 @@ public final class SnapshotArchive {
     public record Contents(ArchiveInfo info, List<StateCodec.Size> tables) {}
 
     /**
-     * Writes an archive of the state. Tables in {@code tables} that are not restorable are omitted.
-     * Does not close {@code out}.
+     * Writes an archive of the state. Tables in {@code tables} that are not restorable are omitted. Does not close
+     * {@code out}.
      */
-    public static void write(
-            ArchiveInfo info, State state, List<TableDef<?>> tables, OutputStream out)
+    public static void write(ArchiveInfo info, State state, List<TableDef<?>> tables, OutputStream out)
             throws IOException {
         MessageDigest digest = Sha256.newDigest();
-        var zipped =
-                new GZIPOutputStream(out, BUFFER_BYTES) {
-                    {
-                        def.setLevel(Deflater.BEST_SPEED);
-                    }
-                };
+        var zipped = new GZIPOutputStream(out, BUFFER_BYTES) {
+            {
+                def.setLevel(Deflater.BEST_SPEED);
+            }
+        };
         var data = new DataOutputStream(new DigestOutputStream(zipped, digest));
         data.write(MAGIC);
         data.writeInt(VERSION);
@@ -93,11 +91,10 @@ public final class SnapshotArchive {
     /**
      * Verifies an archive like {@link #inspect}, and also decodes its rows, one at a time.
      *
-     * @throws IOException if the archive is invalid, or requires a feature level above {@code
-     *     maxFeatureLevel}
+     * @throws IOException if the archive is invalid, or requires a feature level above {@code maxFeatureLevel}
      */
-    public static Contents verify(
-            InputStream archive, List<TableDef<?>> tables, int maxFeatureLevel) throws IOException {
+    public static Contents verify(InputStream archive, List<TableDef<?>> tables, int maxFeatureLevel)
+            throws IOException {
         StateCodec codec = restorableCodec(tables);
         return open(archive, (info, in) -> new Contents(info, codec.verify(in, maxFeatureLevel)));
     }
@@ -119,7 +116,8 @@ public final class SnapshotArchive {
      * @throws IOException if the archive is invalid
      */
     public static Saved read(InputStream archive, List<TableDef<?>> tables) throws IOException {
-        return open(archive, (info, in) -> new Saved(info, restorableCodec(tables).read(in)));
+        return open(
+                archive, (info, in) -> new Saved(info, restorableCodec(tables).read(in)));
     }
 
     /**
@@ -128,12 +126,10 @@ public final class SnapshotArchive {
      * @throws IOException if the archive is invalid
      */
     static void restore(InputStream archive, Tx tx) throws IOException {
-        open(
-                archive,
-                (info, in) -> {
-                    tx.restore(in, KvTable::modifyIndexes);
-                    return info;
-                });
+        open(archive, (info, in) -> {
+            tx.restore(in, KvTable::modifyIndexes);
+            return info;
+        });
     }
 
     private static <T> T open(InputStream archive, IOBiFunction<ArchiveInfo, InputStream, T> reader)
@@ -176,8 +172,7 @@ public final class SnapshotArchive {
         }
         int version = in.readInt();
         if (version != VERSION) {
-            throw new IOException(
-                    "unsupported format version " + version + ", expected " + VERSION);
+            throw new IOException("unsupported format version " + version + ", expected " + VERSION);
         }
         int length = in.readInt();
         if (length < 0 || length > MAX_INFO_BYTES) {

@@ -27,8 +27,8 @@ import registry.server.state.StateStore;
 import registry.server.state.TableDef;
 
 /**
- * The endpoints that save and restore snapshots. Saving does not block writes: the archive is
- * generated from an immutable state while the client reads it.
+ * The endpoints that save and restore snapshots. Saving does not block writes: the archive is generated from an
+ * immutable state while the client reads it.
  */
 public record SnapshotEndpoint(
         Proposer proposer,
@@ -41,16 +41,15 @@ public record SnapshotEndpoint(
     private static final Duration READ_INDEX_RETRY_DELAY = Duration.ofMillis(250);
 
     /**
-     * The permission that all snapshot operations require. It is {@code acl:write} because an
-     * archive contains the secrets of all tokens.
+     * The permission that all snapshot operations require. It is {@code acl:write} because an archive contains the
+     * secrets of all tokens.
      */
     private static final Permission ACL_WRITE = Permission.write(Resource.ACL, "");
 
-    public static final ServerRoute<SnapshotEndpoint> SAVE =
-            ServerRoute.unfilteredQuery(
-                    "Snapshot.Save",
-                    ServerRoute.Check.needs(ACL_WRITE),
-                    (endpoint, _) -> ReadPlan.now((state, _) -> endpoint.archive(state)));
+    public static final ServerRoute<SnapshotEndpoint> SAVE = ServerRoute.unfilteredQuery(
+            "Snapshot.Save",
+            ServerRoute.Check.needs(ACL_WRITE),
+            (endpoint, _) -> ReadPlan.now((state, _) -> endpoint.archive(state)));
 
     /** The heap that a restore needs for its archive and the restored state. */
     public record HeapRequest(long bytes) {}
@@ -58,17 +57,13 @@ public record SnapshotEndpoint(
     public static final ServerRoute<SnapshotEndpoint> CHECK_HEAPS =
             ServerRoute.write("PUT", "Snapshot.CheckHeaps", SnapshotEndpoint::checkHeaps);
 
-    public static final ServerRoute<SnapshotEndpoint> STAGE =
-            step("Snapshot.Stage", RestoreOp.Stage.class);
+    public static final ServerRoute<SnapshotEndpoint> STAGE = step("Snapshot.Stage", RestoreOp.Stage.class);
 
-    public static final ServerRoute<SnapshotEndpoint> COMMIT =
-            step("Snapshot.Commit", RestoreOp.Commit.class);
+    public static final ServerRoute<SnapshotEndpoint> COMMIT = step("Snapshot.Commit", RestoreOp.Commit.class);
 
-    public static final ServerRoute<SnapshotEndpoint> DROP =
-            step("Snapshot.Drop", RestoreOp.Drop.class);
+    public static final ServerRoute<SnapshotEndpoint> DROP = step("Snapshot.Drop", RestoreOp.Drop.class);
 
-    public static final List<ServerRoute<SnapshotEndpoint>> ROUTES =
-            List.of(SAVE, CHECK_HEAPS, STAGE, COMMIT, DROP);
+    public static final List<ServerRoute<SnapshotEndpoint>> ROUTES = List.of(SAVE, CHECK_HEAPS, STAGE, COMMIT, DROP);
 
     /** Returns a request for an archive that contains every write acknowledged so far. */
     public static ServerRequest save() {
@@ -76,11 +71,9 @@ public record SnapshotEndpoint(
     }
 
     /**
-     * Writes an archive of this server's own state, without checking any permission. No route may
-     * lead to this method.
+     * Writes an archive of this server's own state, without checking any permission. No route may lead to this method.
      */
-    void writeLocal(StateStore store, OutputStream out, Duration timeout)
-            throws IOException, InterruptedException {
+    void writeLocal(StateStore store, OutputStream out, Duration timeout) throws IOException, InterruptedException {
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
         while (true) {
             Optional<String> clusterId = consensus.clusterId();
@@ -97,8 +90,7 @@ public record SnapshotEndpoint(
                 failure = e;
             }
             if (System.nanoTime() - deadlineNanos >= 0) {
-                throw new IOException(
-                        "no leader has confirmed that this server's data is up to date", failure);
+                throw new IOException("no leader has confirmed that this server's data is up to date", failure);
             }
             Thread.sleep(READ_INDEX_RETRY_DELAY);
         }
@@ -110,15 +102,14 @@ public record SnapshotEndpoint(
 
     private ApiResponse archive(State state, String clusterId) {
         long term = consensus.term();
-        var info =
-                new ArchiveInfo(
-                        term + "-" + state.index() + "-" + System.currentTimeMillis(),
-                        state.index(),
-                        term,
-                        SnapshotArchive.VERSION,
-                        datacenter,
-                        node,
-                        clusterId);
+        var info = new ArchiveInfo(
+                term + "-" + state.index() + "-" + System.currentTimeMillis(),
+                state.index(),
+                term,
+                SnapshotArchive.VERSION,
+                datacenter,
+                node,
+                clusterId);
         return ApiResponse.empty(200)
                 .withContentType("application/x-gzip")
                 .withContent(out -> SnapshotArchive.write(info, state, tables, out));
@@ -126,27 +117,24 @@ public record SnapshotEndpoint(
 
     private ApiResponse checkHeaps(State state, Authorizer caller, ServerRequest request) {
         caller.require(ACL_WRITE);
-        long bytes = RequestBodyDecoder.readInternal(request.body(), HeapRequest.class).bytes();
+        long bytes = RequestBodyDecoder.readInternal(request.body(), HeapRequest.class)
+                .bytes();
         // The first chunk of the new restore frees the chunks of an unfinished one.
         heapAdmission.checkRestore(bytes - RestoreTable.stagedBytes(state));
         return ApiResponse.json(request, true);
     }
 
-    private static ServerRoute<SnapshotEndpoint> step(
-            String name, Class<? extends RestoreOp> type) {
-        return ServerRoute.write(
-                "PUT",
-                name,
-                (endpoint, state, caller, request) -> {
-                    caller.require(ACL_WRITE);
-                    RestoreOp step = RequestBodyDecoder.readInternal(request.body(), type);
-                    return ApiResponse.json(request, endpoint.proposeStep(state, step));
-                });
+    private static ServerRoute<SnapshotEndpoint> step(String name, Class<? extends RestoreOp> type) {
+        return ServerRoute.write("PUT", name, (endpoint, state, caller, request) -> {
+            caller.require(ACL_WRITE);
+            RestoreOp step = RequestBodyDecoder.readInternal(request.body(), type);
+            return ApiResponse.json(request, endpoint.proposeStep(state, step));
+        });
     }
 
     /**
-     * Proposes one step of a restore. If the step uploads the first chunk of a new restore, any
-     * unfinished earlier restore is discarded first.
+     * Proposes one step of a restore. If the step uploads the first chunk of a new restore, any unfinished earlier
+     * restore is discarded first.
      */
     private boolean proposeStep(State state, RestoreOp step) {
         RestoreChunk other = RestoreTable.last(state);
@@ -155,9 +143,7 @@ public record SnapshotEndpoint(
                 && other != null
                 && !other.restore().equals(restore)) {
             proposer.propose(new RestoreOp.Drop(other.restore()));
-            log.info(
-                    "discarded unfinished snapshot restore because a new one started: restore={}",
-                    other.restore());
+            log.info("discarded unfinished snapshot restore because a new one started: restore={}", other.restore());
         }
         return proposer.propose(step);
     }

@@ -61,8 +61,8 @@ public final class SnapshotFeature implements Feature {
 
     /** Deletes the chunks of a restore whose upload has stopped. */
     private static Duration dropAbandonedRestore(ServerContext server) {
-        String id =
-                RestoreTable.abandoned(server.store().current(), server.clusterTime().getAsLong());
+        String id = RestoreTable.abandoned(
+                server.store().current(), server.clusterTime().getAsLong());
         if (id != null) {
             server.internalProposer().propose(new RestoreOp.Drop(id));
             log.info("discarded abandoned snapshot restore: restore={}", id);

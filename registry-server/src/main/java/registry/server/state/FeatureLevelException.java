@@ -3,8 +3,7 @@ package registry.server.state;
 import java.io.IOException;
 
 /**
- * Signals that a snapshot requires a higher feature level than the maximum that was passed to
- * {@link StateCodec#read}.
+ * Signals that a snapshot requires a higher feature level than the maximum that was passed to {@link StateCodec#read}.
  */
 public final class FeatureLevelException extends IOException {
     private final int requiredLevel;

@@ -17,48 +17,47 @@ import registry.api.json.SinceLevel;
 /**
  * Computes the feature level that a command, a row or a state needs.
  *
- * <p>A feature level identifies the commands, fields and tables that a server understands. A server
- * supports one level and all lower ones. The {@linkplain State#featureLevel level of the state} is
- * the highest level of any command applied so far.
+ * <p>A feature level identifies the commands, fields and tables that a server understands. A server supports one level
+ * and all lower ones. The {@linkplain State#featureLevel level of the state} is the highest level of any command
+ * applied so far.
  */
 public final class FeatureLevels {
     /** The level of the first release, which every server supports. */
     public static final int BASE = 1;
 
     /**
-     * A record component that is annotated with {@link SinceLevel}, or whose type contains an
-     * annotated field or enum constant.
+     * A record component that is annotated with {@link SinceLevel}, or whose type contains an annotated field or enum
+     * constant.
      */
     private record LeveledField(Field field, int level) {}
 
-    private static final ClassValue<List<LeveledField>> LEVELED_FIELDS =
-            new ClassValue<>() {
-                @Override
-                protected List<LeveledField> computeValue(Class<?> type) {
-                    return leveledFields(type);
-                }
-            };
+    private static final ClassValue<List<LeveledField>> LEVELED_FIELDS = new ClassValue<>() {
+        @Override
+        protected List<LeveledField> computeValue(Class<?> type) {
+            return leveledFields(type);
+        }
+    };
 
     private FeatureLevels() {}
 
     /**
-     * Returns the highest {@link SinceLevel} among the non-empty fields and the enum constants in a
-     * value, including nested values.
+     * Returns the highest {@link SinceLevel} among the non-empty fields and the enum constants in a value, including
+     * nested values.
      */
     public static int usedBy(@Nullable Object value) {
         return switch (value) {
             case Record record -> usedByFields(record);
             case Enum<?> constant -> levelOf(field(constant.getDeclaringClass(), constant.name()));
             case Collection<?> elements ->
-                    elements.stream().mapToInt(FeatureLevels::usedBy).max().orElse(BASE);
+                elements.stream().mapToInt(FeatureLevels::usedBy).max().orElse(BASE);
             case Map<?, ?> map -> usedBy(map.values());
             case null, default -> BASE;
         };
     }
 
     /**
-     * Returns the highest feature level that the data in a state requires. This is the maximum over
-     * the declared levels of all non-empty tables and the levels that their rows use.
+     * Returns the highest feature level that the data in a state requires. This is the maximum over the declared levels
+     * of all non-empty tables and the levels that their rows use.
      */
     public static int usedByRows(StateView state) {
         int level = BASE;

@@ -8,21 +8,20 @@ import registry.api.ApiException;
 /** Utilities for table keys: case folding, unambiguous joining of parts, and ordering. */
 public final class Keys {
     /**
-     * The character that terminates each name in a watch path and separates the parts of a key. If
-     * a part contains this character, {@link #join} escapes it.
+     * The character that terminates each name in a watch path and separates the parts of a key. If a part contains this
+     * character, {@link #join} escapes it.
      */
     public static final char END = '\0';
 
     /**
-     * A comparator that orders strings by their UTF-8 bytes. The order differs from that of {@link
-     * String#compareTo} for characters outside the Basic Multilingual Plane.
+     * A comparator that orders strings by their UTF-8 bytes. The order differs from that of {@link String#compareTo}
+     * for characters outside the Basic Multilingual Plane.
      */
     public static final Comparator<String> BYTES = Keys::compareBytes;
 
     public static final int UUID_LENGTH = 36;
 
-    private static final Pattern UUID =
-            Pattern.compile("[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}");
+    private static final Pattern UUID = Pattern.compile("[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}");
 
     private Keys() {}
 
@@ -64,9 +63,7 @@ public final class Keys {
             char x = a.charAt(i);
             char y = b.charAt(i);
             if (x != y) {
-                return Character.isSurrogate(x) == Character.isSurrogate(y)
-                        ? x - y
-                        : Character.isSurrogate(x) ? 1 : -1;
+                return Character.isSurrogate(x) == Character.isSurrogate(y) ? x - y : Character.isSurrogate(x) ? 1 : -1;
             }
         }
         return a.length() - b.length();

@@ -11,11 +11,10 @@ import org.pcollections.PMap;
 /**
  * The lookups on which the authorization of one write depends.
  *
- * <p>An endpoint authorizes a write against the current state, but other commands may be applied
- * before its own, and may give an ID another owner. This class records every lookup by key or by
- * secondary index that the endpoint makes in a table {@linkplain TableDef#ownedBy with owners},
- * including lookups that find nothing. The command carries the lookups, and the state machine
- * applies it only if they still find the same owners.
+ * <p>An endpoint authorizes a write against the current state, but other commands may be applied before its own, and
+ * may give an ID another owner. This class records every lookup by key or by secondary index that the endpoint makes in
+ * a table {@linkplain TableDef#ownedBy with owners}, including lookups that find nothing. The command carries the
+ * lookups, and the state machine applies it only if they still find the same owners.
  *
  * <p>This class is not thread-safe.
  */
@@ -28,8 +27,7 @@ public final class OwnerLookups {
     /**
      * A lookup and its result, as stored in the Raft log.
      *
-     * @param index the position of the secondary index in the table's definition, or -1 for the
-     *     primary key
+     * @param index the position of the secondary index in the table's definition, or -1 for the primary key
      * @param owners the distinct owners of the rows that were found, in sorted order
      */
     public record Lookup(String table, int index, String key, List<String> owners) {
@@ -59,21 +57,14 @@ public final class OwnerLookups {
      *
      * @param owned the tables with owners
      */
-    public static <T, X extends Throwable> T recording(
-            State state, List<TableDef<?>> owned, Write<T, X> write) throws X {
+    public static <T, X extends Throwable> T recording(State state, List<TableDef<?>> owned, Write<T, X> write)
+            throws X {
         var recorder = new OwnerLookups(state);
         PMap<TableDef<?>, Table<?>> tables = state.tables();
         for (TableDef<?> def : owned) {
             tables = tables.plus(def, state.table(def).recordedBy(recorder));
         }
-        var view =
-                new State(
-                        state.base(),
-                        state.index(),
-                        state.time(),
-                        state.featureLevel(),
-                        tables,
-                        state.indexes());
+        var view = new State(state.base(), state.index(), state.time(), state.featureLevel(), tables, state.indexes());
         return ScopedValue.where(CURRENT, recorder).call(() -> write.run(view));
     }
 
@@ -84,12 +75,10 @@ public final class OwnerLookups {
 
     void record(TableDef<?> def, int index, String key) {
         lookups.computeIfAbsent(
-                new Target(def, index, key),
-                _ -> new Lookup(def.name(), index, key, ownersIn(state, def, index, key)));
+                new Target(def, index, key), _ -> new Lookup(def.name(), index, key, ownersIn(state, def, index, key)));
     }
 
-    private static <R> List<String> ownersIn(
-            StateView state, TableDef<R> def, int index, String key) {
+    private static <R> List<String> ownersIn(StateView state, TableDef<R> def, int index, String key) {
         Function<R, String> owner = Objects.requireNonNull(def.owner(), def.name());
         Table<R> table = state.table(def);
         if (index == PRIMARY_KEY) {

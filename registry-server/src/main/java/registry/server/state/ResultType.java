@@ -7,9 +7,8 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 
 /**
- * The type of a command's result and its stored encoding. Results are stored so that a retried
- * write receives the same result as the first attempt. The name and the encoding are part of the
- * replicated state.
+ * The type of a command's result and its stored encoding. Results are stored so that a retried write receives the same
+ * result as the first attempt. The name and the encoding are part of the replicated state.
  *
  * @param <R> the Java type of the result
  */
@@ -24,10 +23,11 @@ public interface ResultType<R> {
     /**
      * Encodes a result as a string for storage.
      *
-     * @param maxLength the length of the longest string that the caller will store. If the encoded
-     *     result would be longer, an implementation may return null.
+     * @param maxLength the length of the longest string that the caller will store. If the encoded result would be
+     *     longer, an implementation may return null.
      */
-    @Nullable String encode(R result, int maxLength);
+    @Nullable
+    String encode(R result, int maxLength);
 
     R decode(String stored);
 
@@ -37,17 +37,14 @@ public interface ResultType<R> {
     }
 
     /**
-     * Returns a placeholder for a {@linkplain #isRolledBack rolled-back} result that was too large
-     * to store. A retry of the command receives this placeholder instead of the original result.
+     * Returns a placeholder for a {@linkplain #isRolledBack rolled-back} result that was too large to store. A retry of
+     * the command receives this placeholder instead of the original result.
      */
     default R rollbackWithoutDetails() {
         throw new UnsupportedOperationException(name() + " has no rollback result");
     }
 
-    /**
-     * Returns a type that encodes results with {@code toString()} and decodes them with {@code
-     * parser}.
-     */
+    /** Returns a type that encodes results with {@code toString()} and decodes them with {@code parser}. */
     private static <R> ResultType<R> scalar(String name, Function<String, R> parser) {
         return new ResultType<>() {
             @Override

@@ -19,8 +19,7 @@ import registry.api.HealthCheck;
 import registry.api.json.Json;
 
 /**
- * A codec that writes a {@link State} to a stream and reads it back. The stream contains, in this
- * order:
+ * A codec that writes a {@link State} to a stream and reads it back. The stream contains, in this order:
  *
  * <ol>
  *   <li>a magic number;
@@ -44,8 +43,8 @@ public final class StateCodec {
     }
 
     /**
-     * Writes a state row by row. The state is immutable, so other threads can keep applying
-     * commands while it is written. Does not close {@code stream}.
+     * Writes a state row by row. The state is immutable, so other threads can keep applying commands while it is
+     * written. Does not close {@code stream}.
      */
     public void write(State state, OutputStream stream) throws IOException {
         var out = new DataOutputStream(new BufferedOutputStream(stream, 1 << 16));
@@ -56,8 +55,9 @@ public final class StateCodec {
         out.writeLong(state.time());
         // Empty tables are omitted, so that an unused new table does not prevent an older build
         // from reading the snapshot.
-        List<TableDef<?>> used =
-                tables.stream().filter(def -> !state.table(def).rows().isEmpty()).toList();
+        List<TableDef<?>> used = tables.stream()
+                .filter(def -> !state.table(def).rows().isEmpty())
+                .toList();
         out.writeInt(used.size());
         for (TableDef<?> def : used) {
             writeTable(state, def, out);
@@ -70,8 +70,7 @@ public final class StateCodec {
         out.flush();
     }
 
-    private static <R> void writeTable(State state, TableDef<R> def, DataOutputStream out)
-            throws IOException {
+    private static <R> void writeTable(State state, TableDef<R> def, DataOutputStream out) throws IOException {
         out.writeUTF(def.name());
         var rows = state.table(def).rows();
         out.writeInt(rows.size());
@@ -86,8 +85,8 @@ public final class StateCodec {
     }
 
     /**
-     * Reads a state that was written by {@link #write}. Any bytes that follow the state remain in
-     * the stream. Unknown fields in a row are ignored.
+     * Reads a state that was written by {@link #write}. Any bytes that follow the state remain in the stream. Unknown
+     * fields in a row are ignored.
      *
      * @param stream the stream to read, which should be buffered
      * @throws IOException if the data is invalid or contains an unknown table
@@ -97,11 +96,9 @@ public final class StateCodec {
     }
 
     /**
-     * Reads a state like {@link #read(InputStream)}, but rejects a state whose feature level is too
-     * high.
+     * Reads a state like {@link #read(InputStream)}, but rejects a state whose feature level is too high.
      *
-     * @throws FeatureLevelException if the state requires a higher level than {@code
-     *     maxFeatureLevel}
+     * @throws FeatureLevelException if the state requires a higher level than {@code maxFeatureLevel}
      */
     public State read(InputStream stream, int maxFeatureLevel) throws IOException {
         var in = new DataInputStream(stream);
@@ -118,13 +115,7 @@ public final class StateCodec {
         for (int remaining = in.readInt(); remaining > 0; remaining--) {
             indexes.put(new String(readBytes(in), StandardCharsets.UTF_8), in.readLong());
         }
-        return new State(
-                base,
-                index,
-                time,
-                featureLevel,
-                HashTreePMap.from(read),
-                TreePMap.fromSortedMap(indexes));
+        return new State(base, index, time, featureLevel, HashTreePMap.from(read), TreePMap.fromSortedMap(indexes));
     }
 
     private TableDef<?> table(String name) throws IOException {
@@ -154,9 +145,9 @@ public final class StateCodec {
     }
 
     /**
-     * Interns the service ID, service name and service tags of a check. Before the snapshot was
-     * written, all checks of a service shared these values. Without interning, each loaded check
-     * would have its own copy, and the state might no longer fit in the heap.
+     * Interns the service ID, service name and service tags of a check. Before the snapshot was written, all checks of
+     * a service shared these values. Without interning, each loaded check would have its own copy, and the state might
+     * no longer fit in the heap.
      */
     @SuppressWarnings("unchecked")
     private static HealthCheck shareServiceFields(HealthCheck check, Map<Object, Object> shared) {
@@ -181,8 +172,8 @@ public final class StateCodec {
     }
 
     /**
-     * Decodes every row of an encoded state, and returns the size of each table. Holds only one row
-     * in memory at a time.
+     * Decodes every row of an encoded state, and returns the size of each table. Holds only one row in memory at a
+     * time.
      *
      * @throws IOException if {@link #read(InputStream, int)} would reject the data
      */
@@ -192,8 +183,7 @@ public final class StateCodec {
         return scanTables(in, (name, rows) -> verifyRows(table(name), in, rows));
     }
 
-    private static <R> long verifyRows(TableDef<R> def, DataInputStream in, int rows)
-            throws IOException {
+    private static <R> long verifyRows(TableDef<R> def, DataInputStream in, int rows) throws IOException {
         long bytes = 0;
         for (int number = 1; number <= rows; number++) {
             try {
@@ -205,8 +195,7 @@ public final class StateCodec {
                 single.put(def.key().apply(row), row);
                 Table.of(def, single);
             } catch (RuntimeException e) {
-                throw new IOException(
-                        "table %s, row %d: %s".formatted(def.name(), number, e.getMessage()), e);
+                throw new IOException("table %s, row %d: %s".formatted(def.name(), number, e.getMessage()), e);
             }
         }
         return bytes;
@@ -226,8 +215,7 @@ public final class StateCodec {
     }
 
     /** Reads the rest of a state, after its feature level. */
-    private static List<Size> scanTables(DataInputStream in, RowReader rowReader)
-            throws IOException {
+    private static List<Size> scanTables(DataInputStream in, RowReader rowReader) throws IOException {
         in.readNBytes(3 * Long.BYTES);
         var sizes = new ArrayList<Size>();
         for (int remaining = in.readInt(); remaining > 0; remaining--) {
@@ -250,8 +238,7 @@ public final class StateCodec {
         return bytes;
     }
 
-    private static int readFeatureLevel(DataInputStream in, int maxFeatureLevel)
-            throws IOException {
+    private static int readFeatureLevel(DataInputStream in, int maxFeatureLevel) throws IOException {
         int featureLevel = readFeatureLevel(in);
         if (featureLevel > maxFeatureLevel) {
             throw new FeatureLevelException(featureLevel, maxFeatureLevel);
@@ -266,8 +253,7 @@ public final class StateCodec {
         }
         int featureLevel = in.readInt();
         if (featureLevel < FeatureLevels.BASE) {
-            throw new IOException(
-                    "the snapshot header contains an invalid feature level: " + featureLevel);
+            throw new IOException("the snapshot header contains an invalid feature level: " + featureLevel);
         }
         return featureLevel;
     }

@@ -5,32 +5,28 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * The holder of the current state. The state machine thread is the only writer. Readers get an
- * immutable {@link State} and never block.
+ * The holder of the current state. The state machine thread is the only writer. Readers get an immutable {@link State}
+ * and never block.
  */
 @SuppressWarnings("NonAtomicVolatileUpdate") // Only the state machine thread writes.
 public final class StateStore {
-    /**
-     * The amount added to {@code replacedBytes} when the whole state is replaced. It is larger than
-     * any heap.
-     */
+    /** The amount added to {@code replacedBytes} when the whole state is replaced. It is larger than any heap. */
     private static final long WHOLE_STATE_BYTES = 1L << 40;
 
     private final AtomicReference<State> current = new AtomicReference<>(State.empty());
     private final StateWatches stateWatches;
 
     /**
-     * The {@linkplain Tx#paths watch paths} that have changed since the last {@link #wake}. Only
-     * the state machine thread uses this field.
+     * The {@linkplain Tx#paths watch paths} that have changed since the last {@link #wake}. Only the state machine
+     * thread uses this field.
      */
     private final Set<String> changed = new HashSet<>();
 
     private boolean isReplaced;
 
     /**
-     * The estimated total size of all rows ever replaced or deleted. Replacing or discarding the
-     * whole state counts as {@link #WHOLE_STATE_BYTES}. Only the state machine thread writes this
-     * field.
+     * The estimated total size of all rows ever replaced or deleted. Replacing or discarding the whole state counts as
+     * {@link #WHOLE_STATE_BYTES}. Only the state machine thread writes this field.
      */
     private volatile long replacedBytes;
 
@@ -45,18 +41,17 @@ public final class StateStore {
     }
 
     /**
-     * Returns the estimated total size, in bytes, of all rows ever replaced or deleted. A reader
-     * that holds an old state can use the increase in this value to estimate how much extra memory
-     * the old state retains. Replacing or discarding the whole state adds an amount that is larger
-     * than any heap.
+     * Returns the estimated total size, in bytes, of all rows ever replaced or deleted. A reader that holds an old
+     * state can use the increase in this value to estimate how much extra memory the old state retains. Replacing or
+     * discarding the whole state adds an amount that is larger than any heap.
      */
     public long replacedBytes() {
         return replacedBytes;
     }
 
     /**
-     * Returns the index of the last {@linkplain Tx#restore restore} that this process has applied,
-     * or 0. A later call of {@link #current} includes that restore.
+     * Returns the index of the last {@linkplain Tx#restore restore} that this process has applied, or 0. A later call
+     * of {@link #current} includes that restore.
      */
     public long restoreIndex() {
         return restoreIndex;
@@ -66,10 +61,7 @@ public final class StateStore {
         return stateWatches;
     }
 
-    /**
-     * Makes the transaction's state current. Blocking queries are not woken until {@link #wake} is
-     * called.
-     */
+    /** Makes the transaction's state current. Blocking queries are not woken until {@link #wake} is called. */
     public void commit(Tx tx) {
         replacedBytes += tx.isReplaced() ? WHOLE_STATE_BYTES : tx.replacedBytes();
         current.set(tx.after());
@@ -81,8 +73,8 @@ public final class StateStore {
     }
 
     /**
-     * Wakes the queries whose watched data has changed since the last call. Wakes all queries if
-     * the whole state was replaced.
+     * Wakes the queries whose watched data has changed since the last call. Wakes all queries if the whole state was
+     * replaced.
      */
     public void wake() {
         if (isReplaced) {
@@ -94,10 +86,7 @@ public final class StateStore {
         changed.clear();
     }
 
-    /**
-     * Discards the state to free memory for a snapshot that is about to be loaded. Wakes no
-     * queries.
-     */
+    /** Discards the state to free memory for a snapshot that is about to be loaded. Wakes no queries. */
     public void discard() {
         replacedBytes += WHOLE_STATE_BYTES;
         current.set(State.empty());

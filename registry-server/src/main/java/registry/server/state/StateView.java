@@ -25,8 +25,8 @@ public interface StateView {
     }
 
     /**
-     * Returns the index of the last change in a scope, such as a table or a service. Returns 0 if
-     * the scope has never changed or its index was dropped.
+     * Returns the index of the last change in a scope, such as a table or a service. Returns 0 if the scope has never
+     * changed or its index was dropped.
      */
     default long index(String scope) {
         return indexes().getOrDefault(scope, 0L);

@@ -12,16 +12,15 @@ import java.util.function.Consumer;
 import registry.api.json.Strings;
 
 /**
- * The registry of blocking queries, keyed by the path prefixes that they watch. A waiter is woken
- * at most once per registered prefix, and must then register again.
+ * The registry of blocking queries, keyed by the path prefixes that they watch. A waiter is woken at most once per
+ * registered prefix, and must then register again.
  *
- * <p>To avoid a lost wakeup, a query registers <em>first</em> and reads the state afterward: the
- * read sees any earlier commit, and any later commit finds the registration. A waiter is a
- * semaphore, which keeps the wakeup until the query waits for it.
+ * <p>To avoid a lost wakeup, a query registers <em>first</em> and reads the state afterward: the read sees any earlier
+ * commit, and any later commit finds the registration. A waiter is a semaphore, which keeps the wakeup until the query
+ * waits for it.
  *
- * <p>This class is thread-safe. Its lock guards only in-memory updates: a commit removes the
- * waiters of each affected prefix while it holds the lock. The waiters are woken after the lock is
- * released.
+ * <p>This class is thread-safe. Its lock guards only in-memory updates: a commit removes the waiters of each affected
+ * prefix while it holds the lock. The waiters are woken after the lock is released.
  */
 public final class StateWatches {
     private final Consumer<Set<Semaphore>> wake;
@@ -32,17 +31,17 @@ public final class StateWatches {
     /**
      * Creates an instance with no watches.
      *
-     * @param wake a callback that releases a set of waiters. The set has already been removed from
-     *     this object, so the callback may keep it. The callback must not block, because it usually
-     *     runs on the state machine thread. It also runs on any thread that calls {@code wakeAll}.
+     * @param wake a callback that releases a set of waiters. The set has already been removed from this object, so the
+     *     callback may keep it. The callback must not block, because it usually runs on the state machine thread. It
+     *     also runs on any thread that calls {@code wakeAll}.
      */
     public StateWatches(Consumer<Set<Semaphore>> wake) {
         this.wake = wake;
     }
 
     /**
-     * Registers the waiter under each prefix. Returns false if it was still registered under all of
-     * them, which means that no commit has touched them since the last call.
+     * Registers the waiter under each prefix. Returns false if it was still registered under all of them, which means
+     * that no commit has touched them since the last call.
      */
     public synchronized boolean register(Collection<String> prefixes, Semaphore waiter) {
         boolean isAdded = false;
@@ -68,10 +67,7 @@ public final class StateWatches {
         }
     }
 
-    /**
-     * Wakes all queries, for example because the state was replaced or this server can no longer
-     * serve them.
-     */
+    /** Wakes all queries, for example because the state was replaced or this server can no longer serve them. */
     public void wakeAll() {
         List<Set<Semaphore>> all;
         synchronized (this) {

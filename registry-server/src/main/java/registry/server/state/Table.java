@@ -17,9 +17,8 @@ import org.pcollections.TreePMap;
 import registry.api.json.Strings;
 
 /**
- * The immutable rows of one table. Rows can be looked up by primary key or through a secondary
- * index. A {@linkplain #filtered filtered} view also records whether a read has skipped a hidden
- * row.
+ * The immutable rows of one table. Rows can be looked up by primary key or through a secondary index. A
+ * {@linkplain #filtered filtered} view also records whether a read has skipped a hidden row.
  */
 public final class Table<R> {
     private final TableDef<R> def;
@@ -49,8 +48,8 @@ public final class Table<R> {
     }
 
     /**
-     * Returns a view of this table that hides the rows that do not match {@code isVisible}. The
-     * predicate replaces any filter that this table already has.
+     * Returns a view of this table that hides the rows that do not match {@code isVisible}. The predicate replaces any
+     * filter that this table already has.
      */
     public Table<R> filtered(Predicate<R> isVisible) {
         return new Table<>(def, rows, groups, isVisible, recorder);
@@ -108,7 +107,8 @@ public final class Table<R> {
         rows.forEach((key, row) -> {
             String group = index.key().apply(row);
             if (group != null) {
-                groups.computeIfAbsent(group, first -> new TreeMap<>(def.order())).put(key, row);
+                groups.computeIfAbsent(group, first -> new TreeMap<>(def.order()))
+                        .put(key, row);
             }
         });
         var grouped = new TreeMap<String, PSortedMap<String, R>>();
@@ -124,17 +124,12 @@ public final class Table<R> {
         return row == null || checkVisible(row) ? row : null;
     }
 
-    /**
-     * Returns the rows by primary key, in the table's order. A filtered view omits its hidden rows.
-     */
+    /** Returns the rows by primary key, in the table's order. A filtered view omits its hidden rows. */
     public PSortedMap<String, R> rows() {
         return visibleRows(rows);
     }
 
-    /**
-     * Returns a new list of the rows whose primary key starts with {@code prefix}, in the table's
-     * order.
-     */
+    /** Returns a new list of the rows whose primary key starts with {@code prefix}, in the table's order. */
     public List<R> below(String prefix) {
         return viewBelow(prefix).stream().toList();
     }
@@ -156,12 +151,11 @@ public final class Table<R> {
     }
 
     /**
-     * Returns a lazy view of the rows whose primary key starts with {@code prefix}. The view copies
-     * no rows, which saves memory when many clients read a large table concurrently.
+     * Returns a lazy view of the rows whose primary key starts with {@code prefix}. The view copies no rows, which
+     * saves memory when many clients read a large table concurrently.
      *
-     * <p>On a filtered table, both {@code size} and {@code isEmpty} visit every row with the
-     * prefix. They do not stop early, because {@code hasHidden} reports only the hidden rows that a
-     * read has visited.
+     * <p>On a filtered table, both {@code size} and {@code isEmpty} visit every row with the prefix. They do not stop
+     * early, because {@code hasHidden} reports only the hidden rows that a read has visited.
      */
     public Collection<R> viewBelow(String prefix) {
         PSortedMap<String, R> from = prefix.isEmpty() ? rows : rows.tailMap(prefix, true);
@@ -192,12 +186,12 @@ public final class Table<R> {
     }
 
     /**
-     * Applies {@code number} to each row whose key starts with {@code prefix} and returns the
-     * largest value, or 0 if there is no such row. The result for the most recent prefix is cached,
-     * because thousands of queries may watch the same prefix.
+     * Applies {@code number} to each row whose key starts with {@code prefix} and returns the largest value, or 0 if
+     * there is no such row. The result for the most recent prefix is cached, because thousands of queries may watch the
+     * same prefix.
      *
-     * @param number extracts a value from a row. Every call must pass the same function, because
-     *     the cache is keyed only by the prefix.
+     * @param number extracts a value from a row. Every call must pass the same function, because the cache is keyed
+     *     only by the prefix.
      */
     public long largest(String prefix, ToLongFunction<R> number) {
         CachedMax last = largest;
@@ -213,8 +207,8 @@ public final class Table<R> {
     }
 
     /**
-     * Returns the rows whose secondary index value is {@code group}, keyed by primary key. The map
-     * is empty if there are none.
+     * Returns the rows whose secondary index value is {@code group}, keyed by primary key. The map is empty if there
+     * are none.
      */
     public PSortedMap<String, R> group(TableDef.SecondaryIndex<R> index, String group) {
         if (recorder != null) {
@@ -265,12 +259,7 @@ public final class Table<R> {
             }
             changed.add(row == null || to == null ? all : plus(all, to, key, row));
         }
-        return new Table<>(
-                def,
-                row == null ? rows.minus(key) : rows.plus(key, row),
-                changed,
-                visible,
-                recorder);
+        return new Table<>(def, row == null ? rows.minus(key) : rows.plus(key, row), changed, visible, recorder);
     }
 
     private PSortedMap<String, PSortedMap<String, R>> plus(
@@ -281,8 +270,7 @@ public final class Table<R> {
     }
 
     /**
-     * Removes a row from a group. A group that becomes empty is removed too, so that empty groups
-     * do not accumulate.
+     * Removes a row from a group. A group that becomes empty is removed too, so that empty groups do not accumulate.
      */
     private static <R> PSortedMap<String, PSortedMap<String, R>> minus(
             PSortedMap<String, PSortedMap<String, R>> all, String group, String key) {

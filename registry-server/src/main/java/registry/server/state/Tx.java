@@ -21,8 +21,8 @@ import org.pcollections.TreePMap;
 import registry.api.KvPair;
 
 /**
- * A transaction that holds the changes of one command on top of an immutable {@link State}. It is
- * discarded after the command. This class is not thread-safe.
+ * A transaction that holds the changes of one command on top of an immutable {@link State}. It is discarded after the
+ * command. This class is not thread-safe.
  */
 public final class Tx implements StateView {
 
@@ -52,9 +52,8 @@ public final class Tx implements StateView {
     private long replacedBytes;
 
     /**
-     * Creates a transaction outside the state machine, for a read-only evaluation, a dry run or an
-     * import. The transaction does not check writes against a schema and does not apply cascading
-     * deletes.
+     * Creates a transaction outside the state machine, for a read-only evaluation, a dry run or an import. The
+     * transaction does not check writes against a schema and does not apply cascading deletes.
      */
     public Tx(State before, long index, long time) {
         this(before, index, time, null, null, tx -> {});
@@ -63,12 +62,11 @@ public final class Tx implements StateView {
     /**
      * Creates a transaction.
      *
-     * @param index the index of the command. It must be greater than the index of {@code before} if
-     *     the transaction will be committed.
-     * @param time the time of the command in milliseconds. The transaction uses the later of this
-     *     value and the time of {@code before}.
-     * @param wallClock the wall clock of the leader that proposed the command, or null if it is
-     *     unknown
+     * @param index the index of the command. It must be greater than the index of {@code before} if the transaction
+     *     will be committed.
+     * @param time the time of the command in milliseconds. The transaction uses the later of this value and the time of
+     *     {@code before}.
+     * @param wallClock the wall clock of the leader that proposed the command, or null if it is unknown
      * @param schema the tables that the command may write to, or null to allow any table
      * @param cascade applies cascading changes; must be idempotent
      */
@@ -100,9 +98,8 @@ public final class Tx implements StateView {
     }
 
     /**
-     * Returns the wall-clock time at which the leader proposed the command. Returns null during an
-     * import, a dry run or a read-only transaction. This time can go backward, so use it only for
-     * display.
+     * Returns the wall-clock time at which the leader proposed the command. Returns null during an import, a dry run or
+     * a read-only transaction. This time can go backward, so use it only for display.
      */
     public @Nullable Instant wallClock() {
         return wallClock;
@@ -134,12 +131,11 @@ public final class Tx implements StateView {
     }
 
     /**
-     * Inserts a row, or replaces the row with the same key. The exceptions below are thrown only if
-     * the transaction has a schema.
+     * Inserts a row, or replaces the row with the same key. The exceptions below are thrown only if the transaction has
+     * a schema.
      *
      * @throws IllegalStateException if no feature declares the table
-     * @throws UndeclaredFeatureLevelException if the table or the row needs a higher feature level
-     *     than the state has
+     * @throws UndeclaredFeatureLevelException if the table or the row needs a higher feature level than the state has
      */
     public <R> void put(TableDef<R> def, R row) {
         if (schema != null) {
@@ -158,8 +154,7 @@ public final class Tx implements StateView {
     private void checkWritable(Schema declared, TableDef<?> def, Object row) {
         if (!declared.tables().contains(def)) {
             throw new IllegalStateException(
-                    "table \"%s\" is not declared: add it to Feature.tables()"
-                            .formatted(def.name()));
+                    "table \"%s\" is not declared: add it to Feature.tables()".formatted(def.name()));
         }
         if (featureLevel < declared.featureLevel()) {
             int needed = Math.max(def.featureLevel(), FeatureLevels.usedBy(row));
@@ -181,8 +176,8 @@ public final class Tx implements StateView {
     }
 
     /**
-     * Estimates the memory that a row uses, in bytes. The estimate is a fixed size, plus the length
-     * of the value if the row is a KV pair.
+     * Estimates the memory that a row uses, in bytes. The estimate is a fixed size, plus the length of the value if the
+     * row is a KV pair.
      */
     private static long bytesOf(Object row) {
         return switch (row) {
@@ -191,24 +186,20 @@ public final class Tx implements StateView {
         };
     }
 
-    /**
-     * Returns the estimated size, in bytes, of the rows that the command has replaced or deleted.
-     */
+    /** Returns the estimated size, in bytes, of the rows that the command has replaced or deleted. */
     long replacedBytes() {
         return replacedBytes;
     }
 
-    /**
-     * Sets a scope's index to this command's index, and wakes the blocking queries on that scope.
-     */
+    /** Sets a scope's index to this command's index, and wakes the blocking queries on that scope. */
     public void bumpIndex(String scope) {
         setIndex(scope, index);
         wake(scope);
     }
 
     /**
-     * Sets the index of a scope. Unlike {@link #bumpIndex}, this method does not wake the blocking
-     * queries that watch the scope.
+     * Sets the index of a scope. Unlike {@link #bumpIndex}, this method does not wake the blocking queries that watch
+     * the scope.
      */
     public void setIndex(String scope, long to) {
         if (index(scope) != to) {
@@ -223,8 +214,8 @@ public final class Tx implements StateView {
     }
 
     /**
-     * Records that {@code path} has changed. The queries that watch a prefix of the path are woken
-     * after this transaction has been committed.
+     * Records that {@code path} has changed. The queries that watch a prefix of the path are woken after this
+     * transaction has been committed.
      */
     public void wake(String path) {
         paths.add(path);
@@ -233,34 +224,31 @@ public final class Tx implements StateView {
     /**
      * Replaces the rows of every restorable table with the rows of a snapshot.
      *
-     * <p>The command takes a range of indexes above those of both states: one for each distinct
-     * value of {@code orderedIndexes}, and at least one. The last becomes the command's index.
-     * Adding an offset to the old values instead would double the index at each restore. The
-     * blocking query index of every scope in the restored state is set to the command's index, so
-     * clients never see an index repeat or decrease. All blocking queries are woken.
+     * <p>The command takes a range of indexes above those of both states: one for each distinct value of
+     * {@code orderedIndexes}, and at least one. The last becomes the command's index. Adding an offset to the old
+     * values instead would double the index at each restore. The blocking query index of every scope in the restored
+     * state is set to the command's index, so clients never see an index repeat or decrease. All blocking queries are
+     * woken.
      *
      * @param other a state written by {@link StateCodec}
      * @param orderedIndexes returns the indexes in the snapshot whose order must be kept
-     * @throws IOException if the snapshot is invalid or needs a higher feature level than the
-     *     current state has. The transaction is unchanged in that case.
+     * @throws IOException if the snapshot is invalid or needs a higher feature level than the current state has. The
+     *     transaction is unchanged in that case.
      */
-    public void restore(InputStream other, Function<State, LongStream> orderedIndexes)
-            throws IOException {
+    public void restore(InputStream other, Function<State, LongStream> orderedIndexes) throws IOException {
         // Omit tables above the state's feature level. Older servers do not know these tables and
         // would not advance their indexes.
-        List<TableDef<?>> restorable =
-                Objects.requireNonNull(schema).tables().stream()
-                        .filter(TableDef::isRestorable)
-                        .filter(def -> def.featureLevel() <= featureLevel)
-                        .toList();
+        List<TableDef<?>> restorable = Objects.requireNonNull(schema).tables().stream()
+                .filter(TableDef::isRestorable)
+                .filter(def -> def.featureLevel() <= featureLevel)
+                .toList();
         State read = new StateCodec(restorable).read(other, featureLevel);
         long[] ranked = orderedIndexes.apply(read).sorted().distinct().toArray();
         long first = Math.max(index, read.index() + 1);
         indexIncrease = first + Math.max(0, ranked.length - 1) - index;
         index += indexIncrease;
         var offset =
-                new TableDef.RestoreOffset(
-                        index, time - read.time(), old -> first + Arrays.binarySearch(ranked, old));
+                new TableDef.RestoreOffset(index, time - read.time(), old -> first + Arrays.binarySearch(ranked, old));
         SortedMap<String, Long> newIndexes = new TreeMap<>();
         read.indexes().keySet().forEach(scope -> newIndexes.put(scope, index));
         indexes.keySet().stream()
@@ -282,8 +270,7 @@ public final class Tx implements StateView {
     }
 
     /**
-     * Applies the side effects of the changes made so far. For example, deleting a node also
-     * invalidates its sessions.
+     * Applies the side effects of the changes made so far. For example, deleting a node also invalidates its sessions.
      */
     public void applyCascades() {
         cascade.accept(this);
@@ -314,8 +301,8 @@ public final class Tx implements StateView {
     }
 
     /**
-     * Returns every row that was passed to {@code put}, in the order of the calls. The list
-     * includes rows that the command later replaced or deleted.
+     * Returns every row that was passed to {@code put}, in the order of the calls. The list includes rows that the
+     * command later replaced or deleted.
      */
     public List<Change<?>> placed() {
         return placed;
@@ -327,8 +314,8 @@ public final class Tx implements StateView {
     }
 
     /**
-     * Returns the paths that this transaction has changed. After the commit, {@link StateWatches}
-     * wakes the blocking queries that watch them.
+     * Returns the paths that this transaction has changed. After the commit, {@link StateWatches} wakes the blocking
+     * queries that watch them.
      */
     Set<String> paths() {
         return paths;

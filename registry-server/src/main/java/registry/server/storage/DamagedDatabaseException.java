@@ -3,8 +3,8 @@ package registry.server.storage;
 import java.io.IOException;
 
 /**
- * An exception indicating that the database is unreadable or has lost acknowledged writes. The
- * message describes the damage. No repair has been attempted.
+ * An exception indicating that the database is unreadable or has lost acknowledged writes. The message describes the
+ * damage. No repair has been attempted.
  */
 public final class DamagedDatabaseException extends IOException {
     public DamagedDatabaseException(String message) {

@@ -20,18 +20,14 @@ import registry.common.os.DurableFiles;
 import registry.common.os.PrivateFiles;
 
 /**
- * A node's data directory, locked for exclusive use by this process. Opening it verifies the format
- * version. If a directory has to be created, its parent is synced so that the new directory
- * survives a power failure.
+ * A node's data directory, locked for exclusive use by this process. Opening it verifies the format version. If a
+ * directory has to be created, its parent is synced so that the new directory survives a power failure.
  */
 public final class DataDirectory implements AutoCloseable {
     /** The version of the on-disk layout, which covers files, column families and keys. */
     private static final String FORMAT = "1";
 
-    /**
-     * The subdirectory in which a replacement for a damaged database is staged before it is moved
-     * into place.
-     */
+    /** The subdirectory in which a replacement for a damaged database is staged before it is moved into place. */
     private static final String REPLACEMENT = "replacement";
 
     private final Path path;
@@ -71,27 +67,21 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     /**
-     * Replaces the database with the database of another data directory, and then deletes that
-     * directory. The old database and snapshots are kept in a {@code damaged-*} subdirectory. If
-     * the process crashes after the old database has been moved there, the next call to {@link
-     * #open} completes the replacement.
+     * Replaces the database with the database of another data directory, and then deletes that directory. The old
+     * database and snapshots are kept in a {@code damaged-*} subdirectory. If the process crashes after the old
+     * database has been moved there, the next call to {@link #open} completes the replacement.
      *
      * @param source the data directory that contains the new database
      * @return the directory that contains the old files
      */
     public Path replaceDatabase(Path source) throws IOException {
         Files.move(source, path.resolve(REPLACEMENT), StandardCopyOption.ATOMIC_MOVE);
-        String time =
-                DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss")
-                        .format(LocalDateTime.now(ZoneOffset.UTC));
+        String time = DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss").format(LocalDateTime.now(ZoneOffset.UTC));
         Path archiveDir = path.resolve("damaged-" + time);
         PrivateFiles.createDirectory(archiveDir);
         for (String name : List.of("snapshots", "db")) {
             if (Files.exists(path.resolve(name))) {
-                Files.move(
-                        path.resolve(name),
-                        archiveDir.resolve(name),
-                        StandardCopyOption.ATOMIC_MOVE);
+                Files.move(path.resolve(name), archiveDir.resolve(name), StandardCopyOption.ATOMIC_MOVE);
             }
         }
         DurableFiles.syncDirectory(archiveDir);
@@ -127,18 +117,13 @@ public final class DataDirectory implements AutoCloseable {
     private static FileChannel lock(Path dataDir) throws IOException {
         Path file = dataDir.resolve("lock");
         FileChannel channel =
-                FileChannel.open(
-                        file,
-                        StandardOpenOption.CREATE,
-                        StandardOpenOption.READ,
-                        StandardOpenOption.WRITE);
+                FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
         if (tryLock(channel) == null) {
             String holder = Files.readString(file).strip();
             channel.close();
             String user = holder.isEmpty() ? "another process" : "process " + holder;
-            throw new IOException(
-                    "the data directory \"%s\" is in use by %s; each node needs its own data directory"
-                            .formatted(dataDir, user));
+            throw new IOException("the data directory \"%s\" is in use by %s; each node needs its own data directory"
+                    .formatted(dataDir, user));
         }
         channel.truncate(0);
         String pid = ProcessHandle.current().pid() + "\n";
@@ -162,10 +147,9 @@ public final class DataDirectory implements AutoCloseable {
         }
         String found = Files.readString(format).strip();
         if (!found.equals(FORMAT)) {
-            throw new IOException(
-                    ("unsupported data directory format: \"%s\" contains \"%s\", but this "
-                                    + "version supports only format %s; no data was modified")
-                            .formatted(format, found, FORMAT));
+            throw new IOException(("unsupported data directory format: \"%s\" contains \"%s\", but this "
+                            + "version supports only format %s; no data was modified")
+                    .formatted(format, found, FORMAT));
         }
     }
 }

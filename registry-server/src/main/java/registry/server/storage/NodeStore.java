@@ -43,28 +43,24 @@ import registry.common.os.SystemError;
 import registry.common.util.ByteArrays;
 
 /**
- * The node's RocksDB database, with one column family per kind of data. A batch is atomic across
- * column families. A failed write halts the process, because no later write could safely be
- * acknowledged. This class is thread-safe.
+ * The node's RocksDB database, with one column family per kind of data. A batch is atomic across column families. A
+ * failed write halts the process, because no later write could safely be acknowledged. This class is thread-safe.
  *
- * <p>All column families share one write-ahead log (WAL), so a synced write also makes all earlier
- * unsynced writes durable. {@link WalSyncMarker} distinguishes an incomplete WAL tail, which
- * RocksDB discards, from the loss of acknowledged writes.
+ * <p>All column families share one write-ahead log (WAL), so a synced write also makes all earlier unsynced writes
+ * durable. {@link WalSyncMarker} distinguishes an incomplete WAL tail, which RocksDB discards, from the loss of
+ * acknowledged writes.
  */
 public class NodeStore implements AutoCloseable {
     /**
-     * The column family for agent state: the node ID, local service and check definitions, and the
-     * latest check and watch results.
+     * The column family for agent state: the node ID, local service and check definitions, and the latest check and
+     * watch results.
      */
     public static final String LOCAL = "local";
 
     /** The column family for a server's Raft log, keyed by index. */
     public static final String LOG = "log";
 
-    /**
-     * The column family for a server's Raft metadata, such as its term, vote, Raft ID and cluster
-     * ID.
-     */
+    /** The column family for a server's Raft metadata, such as its term, vote, Raft ID and cluster ID. */
     public static final String META = "meta";
 
     private static final List<String> FAMILIES = List.of("default", LOCAL, LOG, META);
@@ -96,8 +92,8 @@ public class NodeStore implements AutoCloseable {
     private final RowBackups backups;
 
     /**
-     * The lock that prevents use of the database after it is closed. Operations hold the read lock,
-     * and {@link #close} takes the write lock.
+     * The lock that prevents use of the database after it is closed. Operations hold the read lock, and {@link #close}
+     * takes the write lock.
      */
     private final ReentrantReadWriteLock closeLock = new ReentrantReadWriteLock();
 
@@ -110,10 +106,7 @@ public class NodeStore implements AutoCloseable {
     // Guarded by closeLock. @GuardedBy cannot express a read-write lock.
     private boolean closed;
 
-    /**
-     * Opens the database. Package-private so that tests can override {@link #commit} to simulate
-     * disk failures.
-     */
+    /** Opens the database. Package-private so that tests can override {@link #commit} to simulate disk failures. */
     NodeStore(DataDirectory directory) throws IOException {
         this(directory, /* ownsDirectory= */ true);
     }
@@ -150,9 +143,7 @@ public class NodeStore implements AutoCloseable {
                 opened.close();
             }
             closeOptions();
-            throw e instanceof RocksDBException cause
-                    ? toOpenException(database, cause)
-                    : (IOException) e;
+            throw e instanceof RocksDBException cause ? toOpenException(database, cause) : (IOException) e;
         }
         db = opened;
         for (int i = 0; i < handles.size(); i++) {
@@ -162,9 +153,9 @@ public class NodeStore implements AutoCloseable {
     }
 
     /**
-     * Syncs the WAL files and returns whether the database contains any data. After a process
-     * crash, the end of the old WAL file may exist only in the page cache. Later synced writes
-     * would not make it durable, because they go to a new file.
+     * Syncs the WAL files and returns whether the database contains any data. After a process crash, the end of the old
+     * WAL file may exist only in the page cache. Later synced writes would not make it durable, because they go to a
+     * new file.
      */
     private static boolean syncWalAndCheckForData(Path database) throws IOException {
         Path current = database.resolve("CURRENT");
@@ -186,48 +177,42 @@ public class NodeStore implements AutoCloseable {
     }
 
     /**
-     * Verifies that all column families exist. RocksDB would silently recreate any that are missing
-     * from a damaged manifest.
+     * Verifies that all column families exist. RocksDB would silently recreate any that are missing from a damaged
+     * manifest.
      */
-    private static void requireFamilies(Path database)
-            throws RocksDBException, DamagedDatabaseException {
+    private static void requireFamilies(Path database) throws RocksDBException, DamagedDatabaseException {
         try (var options = new Options()) {
-            List<String> found =
-                    RocksDB.listColumnFamilies(options, database.toString()).stream()
-                            .map(name -> new String(name, StandardCharsets.UTF_8))
-                            .toList();
+            List<String> found = RocksDB.listColumnFamilies(options, database.toString()).stream()
+                    .map(name -> new String(name, StandardCharsets.UTF_8))
+                    .toList();
             for (String name : FAMILIES) {
                 if (!found.contains(name)) {
                     throw new DamagedDatabaseException(
-                            "the database in \"%s\" is missing column family \"%s\""
-                                    .formatted(database, name));
+                            "the database in \"%s\" is missing column family \"%s\"".formatted(database, name));
                 }
             }
         }
     }
 
     /**
-     * Converts a failure to open the database into an exception. Corruption and missing files
-     * result in a {@code DamagedDatabaseException}. Other errors, such as a full disk or a missing
-     * permission, result in a plain {@code IOException}.
+     * Converts a failure to open the database into an exception. Corruption and missing files result in a
+     * {@code DamagedDatabaseException}. Other errors, such as a full disk or a missing permission, result in a plain
+     * {@code IOException}.
      */
     private static IOException toOpenException(Path database, RocksDBException e) {
-        String message =
-                "failed to open the database in \"%s\": %s".formatted(database, e.getMessage());
+        String message = "failed to open the database in \"%s\": %s".formatted(database, e.getMessage());
         Status status = e.getStatus();
         boolean damaged =
-                (status != null && status.getCode() == Status.Code.Corruption)
-                        || SystemError.NO_SUCH_FILE.matches(e);
+                (status != null && status.getCode() == Status.Code.Corruption) || SystemError.NO_SUCH_FILE.matches(e);
         return damaged ? new DamagedDatabaseException(message, e) : new IOException(message, e);
     }
 
     /**
-     * Opens or creates the database in {@code dataDir}, and syncs its directories so that it
-     * survives a power failure.
+     * Opens or creates the database in {@code dataDir}, and syncs its directories so that it survives a power failure.
      *
      * @throws DamagedDatabaseException if the database is corrupt or has lost acknowledged writes
-     * @throws IOException if another process holds the directory lock, the format is not supported,
-     *     or another I/O error occurs
+     * @throws IOException if another process holds the directory lock, the format is not supported, or another I/O
+     *     error occurs
      */
     public static NodeStore open(Path dataDir) throws IOException {
         DataDirectory directory = DataDirectory.open(dataDir);
@@ -239,15 +224,12 @@ public class NodeStore implements AutoCloseable {
         }
     }
 
-    /**
-     * Opens the database like {@link #open(Path)}, but leaves closing the directory to the caller.
-     */
+    /** Opens the database like {@link #open(Path)}, but leaves closing the directory to the caller. */
     public static NodeStore open(DataDirectory directory) throws IOException {
         return open(directory, /* ownsDirectory= */ false);
     }
 
-    private static NodeStore open(DataDirectory directory, boolean ownsDirectory)
-            throws IOException {
+    private static NodeStore open(DataDirectory directory, boolean ownsDirectory) throws IOException {
         RocksDB.loadLibrary();
         var store = new NodeStore(directory, ownsDirectory);
         directory.sync();
@@ -257,8 +239,7 @@ public class NodeStore implements AutoCloseable {
     private ColumnFamilyOptions familyOptions(long memtableBytes) {
         // RocksDB's defaults change between versions. After a rollback, the previous release would
         // report a table file in a newer format as corrupt.
-        var tableFormat =
-                new BlockBasedTableConfig().setFormatVersion(7).setChecksumType(ChecksumType.kXXH3);
+        var tableFormat = new BlockBasedTableConfig().setFormatVersion(7).setChecksumType(ChecksumType.kXXH3);
         return new ColumnFamilyOptions()
                 .setWriteBufferSize(memtableBytes)
                 // Compression is not worthwhile, because log entries are deleted once snapshots
@@ -291,18 +272,15 @@ public class NodeStore implements AutoCloseable {
                 .setMaxBackgroundJobs(2);
     }
 
-    /**
-     * Returns the database. A call into it after {@link #close} crashes the JVM, so use it only
-     * during startup.
-     */
+    /** Returns the database. A call into it after {@link #close} crashes the JVM, so use it only during startup. */
     public RocksDB db() {
         return db;
     }
 
     /**
-     * Returns the backups of the rows that cannot be restored from another node, such as the node
-     * ID and the local service definitions. The backups survive damage to the database. Code that
-     * writes such a row must also write its backup.
+     * Returns the backups of the rows that cannot be restored from another node, such as the node ID and the local
+     * service definitions. The backups survive damage to the database. Code that writes such a row must also write its
+     * backup.
      */
     public RowBackups backups() {
         return backups;
@@ -318,8 +296,8 @@ public class NodeStore implements AutoCloseable {
     }
 
     /**
-     * Writes a batch atomically. If {@code sync} is true, blocks until the batch is on disk. A
-     * failure halts the process.
+     * Writes a batch atomically. If {@code sync} is true, blocks until the batch is on disk. A failure halts the
+     * process.
      */
     public void write(WriteBatch batch, boolean sync) {
         runningWrites.put(Thread.currentThread(), System.nanoTime());
@@ -333,8 +311,8 @@ public class NodeStore implements AutoCloseable {
     }
 
     /**
-     * Creates a data directory that contains a consistent copy of this database. The copy shares
-     * immutable files with the original through hard links.
+     * Creates a data directory that contains a consistent copy of this database. The copy shares immutable files with
+     * the original through hard links.
      */
     public void copyTo(Path dataDir) throws IOException {
         DataDirectory.open(dataDir).close();
@@ -392,9 +370,8 @@ public class NodeStore implements AutoCloseable {
     }
 
     /**
-     * Blocks until all writes up to a {@link #mark} are on disk. Returns immediately if a later
-     * write has already been synced. Concurrent callers share one fsync. A failure halts the
-     * process.
+     * Blocks until all writes up to a {@link #mark} are on disk. Returns immediately if a later write has already been
+     * synced. Concurrent callers share one fsync. A failure halts the process.
      */
     public void syncTo(long mark) {
         if (syncedSequence.last() >= mark) {
@@ -434,8 +411,7 @@ public class NodeStore implements AutoCloseable {
     public byte @Nullable [] get(String family, byte[] key) {
         lockIfOpen();
         try {
-            return DiskIo.<byte @Nullable [], RocksDBException>call(
-                    () -> db.get(family(family), key));
+            return DiskIo.<byte @Nullable [], RocksDBException>call(() -> db.get(family(family), key));
         } catch (RocksDBException e) {
             throw halt("read", e);
         } finally {
@@ -443,10 +419,7 @@ public class NodeStore implements AutoCloseable {
         }
     }
 
-    /**
-     * Passes the key and value of each row whose key starts with the prefix to the consumer, in key
-     * order.
-     */
+    /** Passes the key and value of each row whose key starts with the prefix to the consumer, in key order. */
     public void scan(String family, byte[] prefix, BiConsumer<byte[], byte[]> row) {
         lockIfOpen();
         try (RocksIterator rows = db.newIterator(family(family))) {
@@ -462,9 +435,7 @@ public class NodeStore implements AutoCloseable {
         }
     }
 
-    /**
-     * Deletes the table files whose keys are all at least {@code from} and less than {@code to}.
-     */
+    /** Deletes the table files whose keys are all at least {@code from} and less than {@code to}. */
     public void deleteFiles(String family, byte[] from, byte[] to) {
         lockIfOpen();
         try {
@@ -477,17 +448,15 @@ public class NodeStore implements AutoCloseable {
     }
 
     /**
-     * Reports a database failure and halts the process with exit code 3. After a failure, only the
-     * state that a restart recovers from disk can be trusted.
+     * Reports a database failure and halts the process with exit code 3. After a failure, only the state that a restart
+     * recovers from disk can be trusted.
      *
-     * @param operation the failed operation as a past participle: {@code "read"} or {@code
-     *     "written"}
+     * @param operation the failed operation as a past participle: {@code "read"} or {@code "written"}
      */
     private RuntimeException halt(String operation, RocksDBException e) {
-        System.err.println(
-                ("==> the database in \"%s\" cannot be %s: %s; stopping immediately. "
-                                + "Check the disk and its free space, then restart the agent")
-                        .formatted(directory.database(), operation, e.getMessage()));
+        System.err.println(("==> the database in \"%s\" cannot be %s: %s; stopping immediately. "
+                        + "Check the disk and its free space, then restart the agent")
+                .formatted(directory.database(), operation, e.getMessage()));
         stop(3);
         return new IllegalStateException(e);
     }

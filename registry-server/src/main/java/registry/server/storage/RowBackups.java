@@ -27,14 +27,13 @@ import registry.common.os.PrivateFiles;
 import registry.common.util.ByteArrays;
 
 /**
- * Backups of the few rows that cannot be restored from another node. The backups are stored in a
- * separate file, so that they survive damage to the database. A power failure may lose the backups
- * written since the last {@link #sync}. This class is thread-safe.
+ * Backups of the few rows that cannot be restored from another node. The backups are stored in a separate file, so that
+ * they survive damage to the database. A power failure may lose the backups written since the last {@link #sync}. This
+ * class is thread-safe.
  *
- * <p>The file is an append-only log in which the last record of a row wins. A record consists of
- * the length of the remainder (4 bytes), a CRC32C of the following fields (4 bytes), the name
- * length (4 bytes), the name and the value. The name is {@code family/key}. A negative name length
- * marks a deleted row.
+ * <p>The file is an append-only log in which the last record of a row wins. A record consists of the length of the
+ * remainder (4 bytes), a CRC32C of the following fields (4 bytes), the name length (4 bytes), the name and the value.
+ * The name is {@code family/key}. A negative name length marks a deleted row.
  */
 public final class RowBackups implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(RowBackups.class);
@@ -42,8 +41,8 @@ public final class RowBackups implements AutoCloseable {
     private static final int HEADER_BYTES = 8;
 
     /**
-     * The extra space allowed before compaction. The file is compacted when it exceeds twice the
-     * size of its live rows by more than this number of bytes.
+     * The extra space allowed before compaction. The file is compacted when it exceeds twice the size of its live rows
+     * by more than this number of bytes.
      */
     private static final long COMPACTION_SLACK_BYTES = 1 << 20;
 
@@ -68,10 +67,7 @@ public final class RowBackups implements AutoCloseable {
         this.file = directory.resolve("local-rows");
     }
 
-    /**
-     * Backs up a row, or deletes its backup if the value is null. A failure is logged and not
-     * thrown.
-     */
+    /** Backs up a row, or deletes its backup if the value is null. A failure is logged and not thrown. */
     public void put(String family, byte[] key, byte @Nullable [] value) {
         put(name(family, key), value);
     }
@@ -83,19 +79,14 @@ public final class RowBackups implements AutoCloseable {
             stream.write(record);
             size += record.length;
         } catch (IOException e) {
-            log.warn(
-                    "failed to write backup of local database rows: file={} error=\"{}\"",
-                    file,
-                    e.toString());
+            log.warn("failed to write backup of local database rows: file={} error=\"{}\"", file, e.toString());
             // The failed write may have left a partial record. Close the file, so that the next
             // write reopens it and removes any such record.
             close();
         }
     }
 
-    /**
-     * Makes the backups written so far durable. Backups are best effort: a failure is only logged.
-     */
+    /** Makes the backups written so far durable. Backups are best effort: a failure is only logged. */
     public synchronized void sync() {
         if (Files.notExists(file)) {
             return;
@@ -107,26 +98,20 @@ public final class RowBackups implements AutoCloseable {
             DurableFiles.syncDirectory(directory);
             DurableFiles.syncDirectory(dataDir);
         } catch (IOException e) {
-            log.warn(
-                    "failed to sync backup of local database rows: file={} error=\"{}\"",
-                    file,
-                    e.toString());
+            log.warn("failed to sync backup of local database rows: file={} error=\"{}\"", file, e.toString());
         }
     }
 
     /**
-     * Replaces the backups of a column family with the given rows. Used at startup, because a crash
-     * can leave the backups out of date.
+     * Replaces the backups of a column family with the given rows. Used at startup, because a crash can leave the
+     * backups out of date.
      */
     public synchronized void replaceAll(String family, List<Row> rows) {
         Map<String, byte[]> stale = new LinkedHashMap<>();
         try {
             readInto(stale);
         } catch (IOException e) {
-            log.warn(
-                    "failed to read backup of local database rows: file={} error=\"{}\"",
-                    file,
-                    e.toString());
+            log.warn("failed to read backup of local database rows: file={} error=\"{}\"", file, e.toString());
         }
         for (Row row : rows) {
             String name = name(family, row.key());
@@ -142,8 +127,8 @@ public final class RowBackups implements AutoCloseable {
     }
 
     /**
-     * Returns the row backups. Damaged records are skipped. If the length prefix of a record is
-     * damaged, the records after it may be lost too.
+     * Returns the row backups. Damaged records are skipped. If the length prefix of a record is damaged, the records
+     * after it may be lost too.
      */
     public List<Row> read() throws IOException {
         Map<String, byte[]> backups = new LinkedHashMap<>();
@@ -176,13 +161,12 @@ public final class RowBackups implements AutoCloseable {
     }
 
     /**
-     * Reads the records into the map and skips damaged ones. Returns false if any record is
-     * damaged. In that case, the file must be rewritten before more records are appended.
+     * Reads the records into the map and skips damaged ones. Returns false if any record is damaged. In that case, the
+     * file must be rewritten before more records are appended.
      */
     private boolean readInto(Map<String, byte[]> backups) throws IOException {
         boolean usable = true;
-        ByteBuffer in =
-                ByteBuffer.wrap(Files.exists(file) ? Files.readAllBytes(file) : new byte[0]);
+        ByteBuffer in = ByteBuffer.wrap(Files.exists(file) ? Files.readAllBytes(file) : new byte[0]);
         while (in.hasRemaining()) {
             int length = in.remaining() < Integer.BYTES ? -1 : in.getInt();
             boolean complete = length >= HEADER_BYTES && length <= in.remaining();
@@ -193,10 +177,7 @@ public final class RowBackups implements AutoCloseable {
         return usable;
     }
 
-    /**
-     * Applies one record, without its length prefix, to the map. Returns false if the record is
-     * damaged.
-     */
+    /** Applies one record, without its length prefix, to the map. Returns false if the record is damaged. */
     private boolean readRecord(ByteBuffer in, Map<String, byte[]> backups) {
         if (in.remaining() < HEADER_BYTES || in.getInt() != checksum(in.slice())) {
             log.warn("skipping damaged record in the backup of local database rows: file={}", file);
@@ -218,11 +199,10 @@ public final class RowBackups implements AutoCloseable {
     }
 
     private static byte[] record(String name, byte @Nullable [] value) {
-        byte[] rest =
-                ByteArrays.of(
-                        value == null ? -name.length() : name.length(),
-                        name.getBytes(ISO_8859_1),
-                        value == null ? ByteArrays.NONE : value);
+        byte[] rest = ByteArrays.of(
+                value == null ? -name.length() : name.length(),
+                name.getBytes(ISO_8859_1),
+                value == null ? ByteArrays.NONE : value);
         return ByteArrays.of(Integer.BYTES + rest.length, checksum(ByteBuffer.wrap(rest)), rest);
     }
 

@@ -40,16 +40,16 @@ public record TxnEndpoint(
         boolean keyListPolicy) {
 
     /**
-     * The internal route that applies the {@link Txn} in the request body. The transaction must
-     * contain at least one write operation.
+     * The internal route that applies the {@link Txn} in the request body. The transaction must contain at least one
+     * write operation.
      */
     public static final ServerRoute<TxnEndpoint> APPLY =
             ServerRoute.write("PUT", "Txn.Apply", TxnEndpoint::write).timedAs("txn.apply");
 
     /** The internal route that runs the read-only {@link Txn} in the body. */
-    public static final ServerRoute<TxnEndpoint> READ =
-            ServerRoute.unfilteredQuery("Txn.Read", ServerRoute.Check.none(), TxnEndpoint::plan)
-                    .with(RouteFlag.QUERY_BODY);
+    public static final ServerRoute<TxnEndpoint> READ = ServerRoute.unfilteredQuery(
+                    "Txn.Read", ServerRoute.Check.none(), TxnEndpoint::plan)
+            .with(RouteFlag.QUERY_BODY);
 
     public static final List<ServerRoute<TxnEndpoint>> ROUTES = List.of(APPLY, READ);
 
@@ -63,10 +63,9 @@ public record TxnEndpoint(
         if (!requested.writes()) {
             // Reject read-only transactions on this route. They may need no permissions, so
             // accepting them would let any client append to the Raft log.
-            throw ApiException.badRequest(
-                    "transaction has no write operations; read-only transactions must use "
-                            + "the RPC method "
-                            + READ.name());
+            throw ApiException.badRequest("transaction has no write operations; read-only transactions must use "
+                    + "the RPC method "
+                    + READ.name());
         }
         TxnResult result = run(state, caller, requested, txn -> apply(state, caller, request, txn));
         return ApiResponse.json(request, result).withStatus(statusOf(result));
@@ -88,8 +87,7 @@ public record TxnEndpoint(
         return txn;
     }
 
-    private TxnResult run(
-            State state, Authorizer caller, Txn txn, Function<Txn, TxnResult> transaction) {
+    private TxnResult run(State state, Authorizer caller, Txn txn, Function<Txn, TxnResult> transaction) {
         return new TxnPermissions(keyListPolicy).run(state, caller, txn, transaction);
     }
 
@@ -118,8 +116,7 @@ public record TxnEndpoint(
     }
 
     /**
-     * Validates and proposes a transaction, and returns its results or the errors that rolled it
-     * back.
+     * Validates and proposes a transaction, and returns its results or the errors that rolled it back.
      *
      * @param state the current state, used for a dry run that checks the size of the results
      */
@@ -129,11 +126,9 @@ public record TxnEndpoint(
         if (!failures.isEmpty()) {
             return TxnResult.failed(failures);
         }
-        if (txn.ops().stream()
-                .anyMatch(op -> op.kv() != null && op.kv().verb().startsWith("get"))) {
+        if (txn.ops().stream().anyMatch(op -> op.kv() != null && op.kv().verb().startsWith("get"))) {
             TxnResult trial = TxnExecutor.run(new Tx(state, state.index(), state.time()), complete);
-            if (ReadThrottle.run(
-                    request, throttle -> exceedsResultLimit(trial, caller, throttle))) {
+            if (ReadThrottle.run(request, throttle -> exceedsResultLimit(trial, caller, throttle))) {
                 throw new ApiException(
                         ApiException.Kind.TOO_LARGE,
                         "A transaction with writes may read at most 1 MiB; use a read-only "
@@ -144,12 +139,11 @@ public record TxnEndpoint(
     }
 
     /**
-     * Returns whether the estimated size of the response exceeds {@link #MAX_RESULT_BYTES}. The
-     * limit exists because the response is built in memory. Rows hidden by ACLs are not counted, so
-     * that the resulting error cannot reveal their existence or size.
+     * Returns whether the estimated size of the response exceeds {@link #MAX_RESULT_BYTES}. The limit exists because
+     * the response is built in memory. Rows hidden by ACLs are not counted, so that the resulting error cannot reveal
+     * their existence or size.
      */
-    private static boolean exceedsResultLimit(
-            TxnResult result, Authorizer caller, ReadThrottle throttle) {
+    private static boolean exceedsResultLimit(TxnResult result, Authorizer caller, ReadThrottle throttle) {
         long bytes = 0;
         for (Row row : result.results() == null ? List.<Row>of() : result.results()) {
             throttle.countRow();
@@ -167,8 +161,7 @@ public record TxnEndpoint(
     /** Runs a read-only transaction against {@code state}. */
     private TxnResult read(State state, Txn txn) {
         if (txn.writes()) {
-            throw ApiException.badRequest(
-                    "a read-only transaction must not contain write operations");
+            throw ApiException.badRequest("a read-only transaction must not contain write operations");
         }
         var failures = new ArrayList<Failure>();
         Txn complete = complete(txn, failures);
@@ -199,24 +192,20 @@ public record TxnEndpoint(
         }
         Txn.ServiceOp service = op.service();
         if (service != null && isUpsert(service.verb())) {
-            service =
-                    new Txn.ServiceOp(
-                            service.verb(),
-                            service.node(),
-                            validator.complete(service.node(), service.service()));
+            service = new Txn.ServiceOp(
+                    service.verb(), service.node(), validator.complete(service.node(), service.service()));
         }
         Txn.CheckOp check = op.check();
         if (check != null && isUpsert(check.verb())) {
             String type = check.check().type();
-            check =
-                    new Txn.CheckOp(
-                            check.verb(),
-                            validator
-                                    .complete(check.check().node(), check.check())
-                                    // The validator derives a missing check type from the check
-                                    // definition. A transaction must store the type as it was sent,
-                                    // so restore the original value.
-                                    .with(c -> c.type = type));
+            check = new Txn.CheckOp(
+                    check.verb(),
+                    validator
+                            .complete(check.check().node(), check.check())
+                            // The validator derives a missing check type from the check
+                            // definition. A transaction must store the type as it was sent,
+                            // so restore the original value.
+                            .with(c -> c.type = type));
         }
         return new Txn.Op(op.kv(), node, service, check);
     }

@@ -29,9 +29,8 @@ import registry.server.state.Keys;
 import registry.server.state.Tx;
 
 /**
- * The executor of a transaction's operations. They run in order, and each sees the changes of the
- * earlier ones. All operations are attempted so that all errors are reported together. If any
- * fails, all changes are rolled back.
+ * The executor of a transaction's operations. They run in order, and each sees the changes of the earlier ones. All
+ * operations are attempted so that all errors are reported together. If any fails, all changes are rolled back.
  */
 @Deterministic
 final class TxnExecutor {
@@ -57,11 +56,10 @@ final class TxnExecutor {
         if (failures.isEmpty()) {
             // Use concat instead of flatMap, because an iterator over flatMap buffers all rows of
             // an operation.
-            return TxnResult.succeeded(() ->
-                    executor.results.stream()
-                            .map(Supplier::get)
-                            .reduce(Stream.empty(), Stream::concat)
-                            .iterator());
+            return TxnResult.succeeded(() -> executor.results.stream()
+                    .map(Supplier::get)
+                    .reduce(Stream.empty(), Stream::concat)
+                    .iterator());
         }
         tx.undo();
         return TxnResult.failed(failures);
@@ -79,8 +77,7 @@ final class TxnExecutor {
                     node.modifyIndex(),
                     () -> Optional.ofNullable(stored(node)).map(Row::of),
                     changes -> changes.put(node),
-                    new CatalogDeregistration(
-                            "", existing == null ? node.node() : existing.node(), "", ""));
+                    new CatalogDeregistration("", existing == null ? node.node() : existing.node(), "", ""));
         } else if (op.service() != null) {
             String node = op.service().node();
             NodeService service = op.service().service();
@@ -88,9 +85,8 @@ final class TxnExecutor {
                     op.service().verb(),
                     "service %s on node %s".formatted(quoted(service.id()), quoted(node)),
                     service.modifyIndex(),
-                    () ->
-                            Optional.ofNullable(CatalogTable.instance(tx, node, service.id()))
-                                    .map(instance -> Row.of(instance.service())),
+                    () -> Optional.ofNullable(CatalogTable.instance(tx, node, service.id()))
+                            .map(instance -> Row.of(instance.service())),
                     changes -> changes.put(node, service),
                     new CatalogDeregistration("", node, service.id(), ""));
         } else if (op.check() != null) {
@@ -100,27 +96,23 @@ final class TxnExecutor {
                     op.check().verb(),
                     "check %s on node %s".formatted(quoted(check.checkId()), quoted(node)),
                     expectedIndex(check),
-                    () ->
-                            Optional.ofNullable(CatalogTable.check(tx, node, check.checkId()))
-                                    .map(Row::of),
+                    () -> Optional.ofNullable(CatalogTable.check(tx, node, check.checkId()))
+                            .map(Row::of),
                     changes -> changes.put(node, check),
                     new CatalogDeregistration("", node, "", check.checkId()));
         }
     }
 
     /**
-     * Returns the index that a check-and-set requires. An earlier operation that gave the check's
-     * node or instance a new address has advanced only the check's index, which is no conflict.
+     * Returns the index that a check-and-set requires. An earlier operation that gave the check's node or instance a
+     * new address has advanced only the check's index, which is no conflict.
      */
     private long expectedIndex(HealthCheck requested) {
         HealthCheck before = CatalogTable.check(tx.before(), requested.node(), requested.checkId());
-        boolean isUnchanged =
-                before != null
-                        && before.modifyIndex() == requested.modifyIndex()
-                        && before.with(check -> check.modifyIndex = tx.index())
-                                .equals(
-                                        CatalogTable.check(
-                                                tx, requested.node(), requested.checkId()));
+        boolean isUnchanged = before != null
+                && before.modifyIndex() == requested.modifyIndex()
+                && before.with(check -> check.modifyIndex = tx.index())
+                        .equals(CatalogTable.check(tx, requested.node(), requested.checkId()));
         return isUnchanged ? tx.index() : requested.modifyIndex();
     }
 
@@ -132,8 +124,8 @@ final class TxnExecutor {
      * Runs an operation on a node, service or check.
      *
      * @param name the description of the row, for error messages
-     * @param expected the ModifyIndex for check-and-set verbs. 0 means that the row must not exist,
-     *     so {@code delete-cas} with 0 always fails.
+     * @param expected the ModifyIndex for check-and-set verbs. 0 means that the row must not exist, so
+     *     {@code delete-cas} with 0 always fails.
      */
     private void run(
             String verb,
@@ -148,10 +140,8 @@ final class TxnExecutor {
             throw ApiException.rejected(name + " doesn't exist");
         }
         if (verb.endsWith("cas")
-                && (expected != before.map(Row::modifyIndex).orElse(0L)
-                        || (deletes && before.isEmpty()))) {
-            throw ApiException.rejected(
-                    "failed to %s %s, index is stale", deletes ? "delete" : "set", name);
+                && (expected != before.map(Row::modifyIndex).orElse(0L) || (deletes && before.isEmpty()))) {
+            throw ApiException.rejected("failed to %s %s, index is stale", deletes ? "delete" : "set", name);
         }
         switch (verb) {
             case "get" -> {}
@@ -172,8 +162,8 @@ final class TxnExecutor {
     }
 
     /**
-     * Looks up a node in the catalog, by ID if {@code requested} has one and by name otherwise.
-     * Returns null if the node does not exist.
+     * Looks up a node in the catalog, by ID if {@code requested} has one and by name otherwise. Returns null if the
+     * node does not exist.
      */
     private @Nullable Node stored(Node requested) {
         return requested.id().isEmpty()
@@ -185,8 +175,7 @@ final class TxnExecutor {
         String key = quoted(op.key());
         switch (op.verb()) {
             case "set" -> write(op, Verb.SET, "");
-            case "cas" ->
-                    write(op, Verb.CAS, "failed to set key %s, index is stale".formatted(key));
+            case "cas" -> write(op, Verb.CAS, "failed to set key %s, index is stale".formatted(key));
             case "lock" -> {
                 requireSession(op);
                 Keys.requireUuid(op.session(), "failed session lookup");
@@ -203,8 +192,7 @@ final class TxnExecutor {
                 write(
                         op,
                         Verb.UNLOCK,
-                        "failed to unlock key %s, lock isn't held, or is held by another session"
-                                .formatted(key));
+                        "failed to unlock key %s, lock isn't held, or is held by another session".formatted(key));
             }
             case "delete" -> apply(op, Verb.DELETE);
             case "delete-tree" -> apply(op, Verb.DELETE_TREE);
@@ -265,8 +253,8 @@ final class TxnExecutor {
     }
 
     /**
-     * Applies a KV write and adds the written entry to the results. The entry's value is omitted,
-     * because the client already has it.
+     * Applies a KV write and adds the written entry to the results. The entry's value is omitted, because the client
+     * already has it.
      */
     private void write(Txn.Kv op, Verb verb, String failureMessage) {
         if (!apply(op, verb)) {
@@ -280,8 +268,7 @@ final class TxnExecutor {
 
     private boolean apply(Txn.Kv op, Verb verb) {
         String session = op.session().isEmpty() ? null : op.session();
-        return new KvWriteExecutor(tx)
-                .write(new KvWrite(verb, op.key(), op.value(), op.flags(), op.index(), session));
+        return new KvWriteExecutor(tx).write(new KvWrite(verb, op.key(), op.value(), op.flags(), op.index(), session));
     }
 
     /** Quotes printable text like Go's {@code %q}. */

@@ -17,15 +17,13 @@ public final class TxnFeature implements Feature {
 
     @Override
     public List<EndpointSpec<?>> endpoints() {
-        return List.of(
-                new EndpointSpec<>(
-                        TxnEndpoint.ROUTES,
-                        server ->
-                                new TxnEndpoint(
-                                        server.requestProposer(),
-                                        server.consensus(),
-                                        CatalogFeature.validator(server),
-                                        new RequestLimits(server.config().limits()),
-                                        server.config().acl().keyListPolicy())));
+        return List.of(new EndpointSpec<>(
+                TxnEndpoint.ROUTES,
+                server -> new TxnEndpoint(
+                        server.requestProposer(),
+                        server.consensus(),
+                        CatalogFeature.validator(server),
+                        new RequestLimits(server.config().limits()),
+                        server.config().acl().keyListPolicy())));
     }
 }

@@ -5,10 +5,7 @@ import registry.api.TxnResult;
 import registry.server.state.Op;
 import registry.server.state.Tx;
 
-/**
- * A command that applies a transaction atomically. It returns the rows that were read and written,
- * or the errors.
- */
+/** A command that applies a transaction atomically. It returns the rows that were read and written, or the errors. */
 public record TxnOp(Txn txn) implements Op<TxnResult> {
     @Override
     public TxnResult apply(Tx tx) {

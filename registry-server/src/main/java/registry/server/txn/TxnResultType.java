@@ -11,14 +11,14 @@ import registry.server.state.Deterministic;
 import registry.server.state.ResultType;
 
 /**
- * The encoding of transaction results. A result is stored so that a retry of the transaction
- * receives the same response.
+ * The encoding of transaction results. A result is stored so that a retry of the transaction receives the same
+ * response.
  */
 @Deterministic
 public final class TxnResultType implements ResultType<TxnResult> {
     /**
-     * The JSON form of a {@link TxnResult}. It holds the rows in a {@code List} instead of an
-     * {@code Iterable}, so that the rows can be decoded from JSON.
+     * The JSON form of a {@link TxnResult}. It holds the rows in a {@code List} instead of an {@code Iterable}, so that
+     * the rows can be decoded from JSON.
      */
     private record Stored(
             @Nullable List<TxnResult.Row> results, @Nullable List<TxnResult.Failure> errors) {}
@@ -29,8 +29,8 @@ public final class TxnResultType implements ResultType<TxnResult> {
     }
 
     /**
-     * Encodes a result as JSON. Returns null as soon as the encoded rows exceed {@code maxLength}
-     * characters. Stopping early matters because a transaction can read large key trees.
+     * Encodes a result as JSON. Returns null as soon as the encoded rows exceed {@code maxLength} characters. Stopping
+     * early matters because a transaction can read large key trees.
      */
     @Override
     public @Nullable String encode(TxnResult result, int maxLength) {
@@ -60,8 +60,7 @@ public final class TxnResultType implements ResultType<TxnResult> {
 
     @Override
     public TxnResult rollbackWithoutDetails() {
-        String message =
-                "the transaction was rolled back; the error details were too large to store";
+        String message = "the transaction was rolled back; the error details were too large to store";
         return TxnResult.failed(List.of(new TxnResult.Failure(0, message)));
     }
 

@@ -20,28 +20,27 @@ import registry.server.state.StateStore;
 /**
  * A proposer that keeps a command out of the Raft log until every server can apply it.
  *
- * <p>If the state's feature level is already high enough for a command, the command is proposed
- * without further checks. Otherwise, the leader takes these steps:
+ * <p>If the state's feature level is already high enough for a command, the command is proposed without further checks.
+ * Otherwise, the leader takes these steps:
  *
  * <ol>
  *   <li>It blocks the addition of voters and learners.
- *   <li>It confirms that a quorum is responding. Without a quorum, the {@code Raise} command of
- *       step 4 would stay in the log uncommitted. The missing servers could be downgraded in the
- *       meantime, and {@code Raise} would still be committed when they return.
- *   <li>It rejects the command unless every voter and learner supports the new level. For an
- *       unreachable server, it uses the level that was last recorded for that server.
- *   <li>It commits {@link FeatureLevelOp.Raise} to raise the state's feature level, and only then
- *       proposes the command.
+ *   <li>It confirms that a quorum is responding. Without a quorum, the {@code Raise} command of step 4 would stay in
+ *       the log uncommitted. The missing servers could be downgraded in the meantime, and {@code Raise} would still be
+ *       committed when they return.
+ *   <li>It rejects the command unless every voter and learner supports the new level. For an unreachable server, it
+ *       uses the level that was last recorded for that server.
+ *   <li>It commits {@link FeatureLevelOp.Raise} to raise the state's feature level, and only then proposes the command.
  * </ol>
  *
- * <p>A server may still be downgraded while it is unreachable, or after step 3. Such a server stops
- * when it reaches the {@code Raise} command in the log. It never applies the new command, so it can
- * be upgraded again with its existing data.
+ * <p>A server may still be downgraded while it is unreachable, or after step 3. Such a server stops when it reaches the
+ * {@code Raise} command in the log. It never applies the new command, so it can be upgraded again with its existing
+ * data.
  *
  * @param proposer proposes the commands that pass the check
- * @param raiser proposes {@code Raise} without counting it as part of the current request. The
- *     commands of a request are numbered for deduplication. If {@code Raise} had a number, a retry
- *     that no longer needs it would number the other commands differently.
+ * @param raiser proposes {@code Raise} without counting it as part of the current request. The commands of a request
+ *     are numbered for deduplication. If {@code Raise} had a number, a retry that no longer needs it would number the
+ *     other commands differently.
  * @param declaredLevel returns the feature level that is declared for a command's type
  * @param supportedLevel the highest feature level that this build supports
  */
@@ -61,10 +60,7 @@ public record FeatureLevelGate(
         State state = store.current();
         int needed = op.featureLevelIn(state);
         if (state.featureLevel() < supportedLevel) {
-            needed =
-                    Math.max(
-                            needed,
-                            Math.max(declaredLevel.applyAsInt(op), FeatureLevels.usedBy(op)));
+            needed = Math.max(needed, Math.max(declaredLevel.applyAsInt(op), FeatureLevels.usedBy(op)));
         }
         if (needed > state.featureLevel()) {
             raiseTo(needed);
@@ -123,9 +119,7 @@ public record FeatureLevelGate(
                 removals.add("run \"registry leave\" on " + name);
             } else {
                 names.add("%s (level %d, unreachable)".formatted(name, serverLevel));
-                removals.add(
-                        "run \"registry operator raft remove-peer -id=%s\" for %s"
-                                .formatted(peer.id(), name));
+                removals.add("run \"registry operator raft remove-peer -id=%s\" for %s".formatted(peer.id(), name));
             }
         }
         if (names.length() > 0) {

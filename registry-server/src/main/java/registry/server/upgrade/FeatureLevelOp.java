@@ -7,8 +7,8 @@ import registry.server.state.Tx;
 /** The commands that maintain feature levels. Every build understands them. */
 public sealed interface FeatureLevelOp extends Op<Boolean> {
     /**
-     * A command that raises the feature level of the state. A server that does not support the new
-     * level halts instead of applying this command.
+     * A command that raises the feature level of the state. A server that does not support the new level halts instead
+     * of applying this command.
      */
     record Raise(int level) implements FeatureLevelOp {
         @Override

@@ -19,8 +19,8 @@ import registry.server.state.ResultType;
 import registry.server.state.State;
 
 /**
- * The feature that records the feature level of each server in the replicated state. If a server is
- * unreachable, {@link FeatureLevelGate} uses its recorded level.
+ * The feature that records the feature level of each server in the replicated state. If a server is unreachable,
+ * {@link FeatureLevelGate} uses its recorded level.
  */
 public final class UpgradeFeature implements Feature {
     private static final Logger log = LoggerFactory.getLogger(UpgradeFeature.class);
@@ -40,37 +40,27 @@ public final class UpgradeFeature implements Feature {
 
     @Override
     public List<LeaderTask> leaderTasks(ServerContext server) {
-        return List.of(
-                new LeaderTask(
-                        "feature-levels",
-                        _ -> {
-                            recordLevels(
-                                    server.store().current(),
-                                    server.consensus(),
-                                    server.internalProposer());
-                            return RECORD_INTERVAL;
-                        }));
+        return List.of(new LeaderTask("feature-levels", _ -> {
+            recordLevels(server.store().current(), server.consensus(), server.internalProposer());
+            return RECORD_INTERVAL;
+        }));
     }
 
     /**
-     * Stores the feature levels of the voters and learners in the replicated state. Servers at the
-     * base level are omitted. Proposes nothing if the stored levels are up to date.
+     * Stores the feature levels of the voters and learners in the replicated state. Servers at the base level are
+     * omitted. Proposes nothing if the stored levels are up to date.
      */
     static void recordLevels(State state, Consensus consensus, Proposer proposer) {
         List<Consensus.PeerLevel> servers = consensus.featureLevels();
-        List<ServerLevelTable.Row> rows =
-                servers.stream()
-                        .map(server ->
-                                new ServerLevelTable.Row(
-                                        server.raftId(), ServerLevelTable.levelOf(state, server)))
-                        .filter(row -> row.level() > FeatureLevels.BASE)
-                        .sorted(Comparator.comparing(ServerLevelTable.Row::raftId))
-                        .toList();
+        List<ServerLevelTable.Row> rows = servers.stream()
+                .map(server -> new ServerLevelTable.Row(server.raftId(), ServerLevelTable.levelOf(state, server)))
+                .filter(row -> row.level() > FeatureLevels.BASE)
+                .sorted(Comparator.comparing(ServerLevelTable.Row::raftId))
+                .toList();
         if (!rows.equals(List.copyOf(state.table(ServerLevelTable.LEVELS).rows().values()))) {
             proposer.propose(new FeatureLevelOp.RecordServers(rows));
             var byNode = new TreeMap<String, Integer>();
-            servers.forEach(server ->
-                    byNode.put(server.peer().node(), ServerLevelTable.levelOf(state, server)));
+            servers.forEach(server -> byNode.put(server.peer().node(), ServerLevelTable.levelOf(state, server)));
             log.info("recorded feature levels of servers: levels={}", byNode);
         }
     }

@@ -1,7 +1,4 @@
-/**
- * The enforcement of feature levels, which keeps a command out of the Raft log until all servers
- * can apply it.
- */
+/** The enforcement of feature levels, which keeps a command out of the Raft log until all servers can apply it. */
 @NullMarked
 package registry.server.upgrade;
 

@@ -9,8 +9,8 @@ import registry.common.hcl.HclParser;
 import registry.server.Corpus;
 
 /**
- * Fuzzes the HCL parser and the ACL rule parser. Invalid input must be rejected with a parse error
- * and must not cause any other exception.
+ * Fuzzes the HCL parser and the ACL rule parser. Invalid input must be rejected with a parse error and must not cause
+ * any other exception.
  */
 public final class HclFuzzer {
     private HclFuzzer() {}
@@ -30,8 +30,7 @@ public final class HclFuzzer {
             // The text is not valid HCL. Continue, because it may still be a policy in JSON.
         }
         try {
-            CompiledPolicy.of(Rule.parse(text), false)
-                    .allowsPrefix(Permission.read(Resource.KEY, "a/b"));
+            CompiledPolicy.of(Rule.parse(text), false).allowsPrefix(Permission.read(Resource.KEY, "a/b"));
         } catch (ApiException expected) {
             // The rules are invalid.
         }

@@ -11,18 +11,13 @@ import registry.api.json.Json;
 import registry.server.Corpus;
 
 /**
- * Fuzzes filter expressions. Also checks that a compiled regular expression is not much larger than
- * its estimated size.
+ * Fuzzes filter expressions. Also checks that a compiled regular expression is not much larger than its estimated size.
  */
 public final class FilterFuzzer {
-    private static final ServiceEntry ENTRY =
-            Json.read(
-                    """
+    private static final ServiceEntry ENTRY = Json.read("""
                     {"Node": {"Node": "n", "Meta": {"a": "b"}}, "Checks": [{"Status": "passing"}],
                      "Service": {"Service": "web", "Tags": ["a"], "TaggedAddresses": {"lan": {}}}}
-                    """
-                            .getBytes(UTF_8),
-                    ServiceEntry.class);
+                    """.getBytes(UTF_8), ServiceEntry.class);
 
     private FilterFuzzer() {}
 
@@ -45,9 +40,8 @@ public final class FilterFuzzer {
             // The program may be several times larger than the estimate, because the estimate
             // omits one instruction for each optional repetition.
             if (regex.programSize() > 4 * BoundedRegex.size(text) + 4) {
-                throw new AssertionError(
-                        "the program has %d instructions, but the estimate is %d"
-                                .formatted(regex.programSize(), BoundedRegex.size(text)));
+                throw new AssertionError("the program has %d instructions, but the estimate is %d"
+                        .formatted(regex.programSize(), BoundedRegex.size(text)));
             }
             regex.matcher(text).find();
         } catch (PatternSyntaxException expected) {

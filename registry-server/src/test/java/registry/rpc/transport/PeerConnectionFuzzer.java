@@ -18,9 +18,9 @@ import registry.common.util.ByteArrays;
 import registry.server.Corpus;
 
 /**
- * Fuzzes the byte stream of port 8300, which consists of the gossip key handshake, the peer
- * handshake and the frames. Port 8301 uses the same key handshake. Malformed input may cause an
- * {@link IOException}, but never an unchecked exception, and no input may pass the key handshake.
+ * Fuzzes the byte stream of port 8300, which consists of the gossip key handshake, the peer handshake and the frames.
+ * Port 8301 uses the same key handshake. Malformed input may cause an {@link IOException}, but never an unchecked
+ * exception, and no input may pass the key handshake.
  */
 public final class PeerConnectionFuzzer {
     private static final byte REQUEST = 2;
@@ -33,26 +33,20 @@ public final class PeerConnectionFuzzer {
     public static void fuzzerInitialize() throws IOException {
         String key = Base64.getEncoder().encodeToString(new byte[32]);
         keyring = Keyring.of(new Keyring.Config(key, false, true, false, true, List.of()), null);
-        Corpus.add(
-                ByteArrays.of(
-                        Handshake.MAGIC,
-                        new byte[32],
-                        (byte) 1,
-                        keyring.primary().id(),
-                        new byte[32]));
+        Corpus.add(ByteArrays.of(
+                Handshake.MAGIC, new byte[32], (byte) 1, keyring.primary().id(), new byte[32]));
         Corpus.add(ByteArrays.of((byte) 1, (byte) 0, new byte[64]));
-        Corpus.add(
-                ByteArrays.of(
-                        new PeerHandshake((byte) 2, "cluster", "from", "to", 0).bytes(),
-                        FRAME_HEADER_BYTES + 1,
-                        REQUEST,
-                        7L,
-                        (byte) 1,
-                        (byte) 'x',
-                        FRAME_HEADER_BYTES,
-                        REPLY,
-                        1L,
-                        (byte) 1));
+        Corpus.add(ByteArrays.of(
+                new PeerHandshake((byte) 2, "cluster", "from", "to", 0).bytes(),
+                FRAME_HEADER_BYTES + 1,
+                REQUEST,
+                7L,
+                (byte) 1,
+                (byte) 'x',
+                FRAME_HEADER_BYTES,
+                REPLY,
+                1L,
+                (byte) 1));
     }
 
     public static void fuzzerTestOneInput(byte[] input) {
@@ -81,30 +75,23 @@ public final class PeerConnectionFuzzer {
     private static void readFrames(PeerHandshake handshake, PeerStream stream) {
         var loops = new ArrayList<Runnable>();
         var failure = new AtomicReference<Throwable>();
-        ThreadFactory collectLoops =
-                loop -> {
-                    loops.add(loop);
-                    return Thread.ofVirtual().unstarted(() -> {});
-                };
-        var echo =
-                new Protocol(
-                        (byte) 2,
-                        "to",
-                        request -> request.reply(request.body()),
-                        1 << 20,
-                        1 << 20,
-                        collectLoops,
-                        Admission.Role.SERVER,
-                        true,
-                        0);
-        var connection =
-                new PeerConnection(
-                        handshake, echo, stream, false, () -> {}, _ -> {}, Long.MAX_VALUE);
+        ThreadFactory collectLoops = loop -> {
+            loops.add(loop);
+            return Thread.ofVirtual().unstarted(() -> {});
+        };
+        var echo = new Protocol(
+                (byte) 2,
+                "to",
+                request -> request.reply(request.body()),
+                1 << 20,
+                1 << 20,
+                collectLoops,
+                Admission.Role.SERVER,
+                true,
+                0);
+        var connection = new PeerConnection(handshake, echo, stream, false, () -> {}, _ -> {}, Long.MAX_VALUE);
         connection.start();
-        var _ =
-                connection
-                        .call((byte) 1, ByteArrays.NONE, 1, 0)
-                        .whenComplete((_, cause) -> failure.set(cause));
+        var _ = connection.call((byte) 1, ByteArrays.NONE, 1, 0).whenComplete((_, cause) -> failure.set(cause));
         // Run the read loop first. It closes the connection at the end of the input, so the write
         // loop then exits instead of blocking.
         loops.reversed().forEach(Runnable::run);

@@ -48,24 +48,27 @@ final class AclEndpointTest {
     private static final String ROOT = "root";
     private static final String READ_APP = "key_prefix \"app/\" { policy = \"read\" }";
 
-    @TempDir private Path dataDir;
-    @AutoClose private TestServer test;
+    @TempDir
+    private Path dataDir;
+
+    @AutoClose
+    private TestServer test;
 
     @BeforeEach
     void start() {
-        test =
-                new TestServer(
-                        dataDir,
-                        AclConfig.enabledWith(DefaultPolicy.DENY)
-                                .withInitialManagement(ROOT)
-                                .withTrustedMembers(true));
+        test = new TestServer(
+                dataDir,
+                AclConfig.enabledWith(DefaultPolicy.DENY)
+                        .withInitialManagement(ROOT)
+                        .withTrustedMembers(true));
         await().ignoreExceptions()
                 .until(() ->
                         test.text("GET /v1/acl/token/self", "", "token=root").contains("root"));
     }
 
     private static AclGrants policies(String... names) {
-        List<Link> links = List.of(names).stream().map(name -> new Link("", name)).toList();
+        List<Link> links =
+                List.of(names).stream().map(name -> new Link("", name)).toList();
         return new AclGrants(links, List.of(), List.of(), List.of());
     }
 
@@ -133,8 +136,7 @@ final class AclEndpointTest {
     @ParameterizedTest
     @ValueSource(strings = {"", ROOT, "unknown"})
     void rejectedBootstrapDoesNotAppendToLog(String token) {
-        await().until(() ->
-                test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
+        await().until(() -> test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
         long before = test.consensus.index();
         assertRejected(
                 "Permission denied: ACL bootstrap no longer allowed",
@@ -153,8 +155,7 @@ final class AclEndpointTest {
         } catch (ApiException e) {
             error = e.text();
         }
-        assertThat(error)
-                .startsWith("Invalid bootstrap reset index (specified 4711, reset index: ");
+        assertThat(error).startsWith("Invalid bootstrap reset index (specified 4711, reset index: ");
         Files.writeString(file, error.replaceAll(".*: |\\)", ""));
         String chosen = UUID.randomUUID().toString();
 
@@ -172,29 +173,10 @@ final class AclEndpointTest {
         var localIdentity = new AclGrants.NodeIdentity("n1", "dc1");
         var remoteIdentity = new AclGrants.NodeIdentity("n2", "dc2");
         var web = new AclGrants.ServiceIdentity("web", List.of());
-        role(
-                "ops",
-                new AclGrants(
-                        List.of(),
-                        List.of(web),
-                        List.of(localIdentity, remoteIdentity),
-                        List.of()));
+        role("ops", new AclGrants(List.of(), List.of(web), List.of(localIdentity, remoteIdentity), List.of()));
 
-        JsonNode token =
-                create(
-                        new AclToken(
-                                "",
-                                "",
-                                "",
-                                List.of(new Link("", "ops")),
-                                policies("app"),
-                                false,
-                                "",
-                                "",
-                                "",
-                                "",
-                                0,
-                                0));
+        JsonNode token = create(
+                new AclToken("", "", "", List.of(new Link("", "ops")), policies("app"), false, "", "", "", "", 0, 0));
 
         assertThat(token.at("/Policies/0/Name").asText()).isEqualTo("app");
         assertThat(token.at("/Roles/0/Name").asText()).isEqualTo("ops");
@@ -209,15 +191,12 @@ final class AclEndpointTest {
     @Test
     void expandedTokenIncludesSyntheticPolicies() {
         var web = new AclGrants.ServiceIdentity("web", List.of());
-        JsonNode token =
-                create(token("", new AclGrants(List.of(), List.of(web), List.of(), List.of())));
+        JsonNode token = create(token("", new AclGrants(List.of(), List.of(web), List.of(), List.of())));
 
-        JsonNode expanded =
-                json(test.text("GET /v1/acl/token/self", "", "token=" + secret(token), "expanded"));
+        JsonNode expanded = json(test.text("GET /v1/acl/token/self", "", "token=" + secret(token), "expanded"));
 
         assertThat(expanded.path("AgentACLDefaultPolicy").asText()).isEqualTo("deny");
-        assertThat(expanded.at("/ExpandedPolicies/0/Name").asText())
-                .isEqualTo("service identity web");
+        assertThat(expanded.at("/ExpandedPolicies/0/Name").asText()).isEqualTo("service identity web");
         assertThat(expanded.at("/ExpandedPolicies/0/Rules").asText())
                 .startsWith("service \"web\" { policy = \"write\" }\n");
     }
@@ -291,18 +270,16 @@ final class AclEndpointTest {
         test.nanos.addAndGet(Duration.ofMinutes(1).toNanos());
         test.members.put("n1", "127.0.0.1", 8300, MembershipView.State.ALIVE);
 
-        await().until(() ->
-                !test.text("GET /v1/acl/tokens", "", "token=root").contains(accessor(token)));
+        await().until(() -> !test.text("GET /v1/acl/tokens", "", "token=root").contains(accessor(token)));
         assertRejected("ACL not found", () -> grant(secret(token)));
         await().until(() -> test.state().get(AclTables.TOKENS, accessor(token)) == null);
     }
 
     @Test
     void keepsRequestedExpirationTimeAndIgnoresRequestedCreateIndex() {
-        String time = Instant.now().plusSeconds(3600).truncatedTo(ChronoUnit.SECONDS).toString();
-        var requested =
-                new AclToken(
-                        "", "", "", List.of(), AclGrants.NONE, false, "", time, "", "", 90_000, 0);
+        String time =
+                Instant.now().plusSeconds(3600).truncatedTo(ChronoUnit.SECONDS).toString();
+        var requested = new AclToken("", "", "", List.of(), AclGrants.NONE, false, "", time, "", "", 90_000, 0);
 
         JsonNode token = create(requested);
         JsonNode updated = update(token, requested);
@@ -327,8 +304,7 @@ final class AclEndpointTest {
     void agentIsNotifiedOnlyOfChangesThatAffectItsToken(String change) {
         String policy = policy("app", READ_APP).path("ID").asText();
         String role = role("app", policies("app")).path("ID").asText();
-        JsonNode token =
-                write("PUT /v1/acl/token", "", Map.of("Roles", List.of(Map.of("ID", role))));
+        JsonNode token = write("PUT /v1/acl/token", "", Map.of("Roles", List.of(Map.of("ID", role))));
         String route = AclEndpoint.GRANT.name();
         String caller = "token=" + secret(token);
         long index = test.index(route, "", caller);
@@ -348,8 +324,7 @@ final class AclEndpointTest {
         // The second query stands for an agent that was between two queries during the change.
         for (var query : List.of(pending, test.startBlockingQuery(route, "", index, caller))) {
             if (change.equals("no token")) {
-                assertThatThrownBy(() -> TestServer.get(query))
-                        .hasMessageContaining("ACL not found");
+                assertThatThrownBy(() -> TestServer.get(query)).hasMessageContaining("ACL not found");
             } else {
                 assertThat(TestServer.get(query).body()).asString(UTF_8).doesNotContain("app/");
             }
@@ -369,23 +344,17 @@ final class AclEndpointTest {
         policy("auditor", "acl = \"read\"");
         String auditor = secret(create(token("", policies("auditor"))));
 
-        String seen =
-                test.text(
-                        "GET /v1/acl/token/",
-                        accessor(json(test.text("GET /v1/acl/token/self", "", "token=root"))),
-                        "token=" + auditor);
+        String seen = test.text(
+                "GET /v1/acl/token/",
+                accessor(json(test.text("GET /v1/acl/token/self", "", "token=root"))),
+                "token=" + auditor);
 
         assertThat(seen).contains("hidden").doesNotContain("root");
         assertThat(test.text("GET /v1/acl/tokens", "", "token=" + auditor))
                 .contains("hidden")
                 .doesNotContain("root", auditor);
         assertThat(test.text("GET /v1/acl/tokens", "", "token=root")).contains(auditor);
-        assertThatThrownBy(() ->
-                        test.get(
-                                AclEndpoint.REPLICATION_SOURCE.name(),
-                                "",
-                                "known=0",
-                                "token=" + auditor))
+        assertThatThrownBy(() -> test.get(AclEndpoint.REPLICATION_SOURCE.name(), "", "known=0", "token=" + auditor))
                 .hasMessageContaining("lacks permission 'acl:write'");
         String create = "PUT /v1/acl/token";
         assertRejected(
@@ -404,12 +373,9 @@ final class AclEndpointTest {
         var service = List.of(new AclGrants.ServiceIdentity("web", List.of()));
         create(token("with service", new AclGrants(List.of(), service, List.of(), List.of())));
         var link = List.of(new Link(role.path("ID").asText(), ""));
-        create(
-                new AclToken(
-                        "", "", "with role", link, AclGrants.NONE, false, "", "", "", "", 0, 0));
+        create(new AclToken("", "", "with role", link, AclGrants.NONE, false, "", "", "", "", 0, 0));
 
-        assertThat(descriptions("policy=" + policy.path("ID").asText()))
-                .containsExactly("with policy");
+        assertThat(descriptions("policy=" + policy.path("ID").asText())).containsExactly("with policy");
         assertThat(descriptions("role=" + link.getFirst().id())).containsExactly("with role");
         assertThat(descriptions("servicename=web")).containsExactly("with service");
         assertThat(descriptions("servicename=w")).isEmpty();
@@ -421,13 +387,8 @@ final class AclEndpointTest {
     @Test
     void serviceFilterIncludesTemplatedPolicies() {
         for (String template : List.of("builtin/service", "builtin/node")) {
-            var policy =
-                    new AclGrants.TemplatedPolicy(
-                            template, new AclGrants.Variables("web"), List.of());
-            create(
-                    token(
-                            template,
-                            new AclGrants(List.of(), List.of(), List.of(), List.of(policy))));
+            var policy = new AclGrants.TemplatedPolicy(template, new AclGrants.Variables("web"), List.of());
+            create(token(template, new AclGrants(List.of(), List.of(), List.of(), List.of(policy))));
         }
         assertThat(descriptions("servicename=web")).containsExactly("builtin/service");
     }
@@ -435,26 +396,24 @@ final class AclEndpointTest {
     @Test
     void previewsTemplatedPolicy() {
         String route = "POST /v1/acl/templated-policy/preview/";
-        assertThat(write(route, "builtin/node", Map.of("Name", "n7")).path("Rules").asText())
+        assertThat(write(route, "builtin/node", Map.of("Name", "n7"))
+                        .path("Rules")
+                        .asText())
                 .contains("node \"n7\"");
         assertThatThrownBy(() -> write(route, "builtin/node", Map.of("Name", "a\" {")))
                 .hasMessageContaining("invalid name");
-        assertThatThrownBy(() -> write(route, "builtin/x", Map.of()))
-                .hasMessageContaining("no such template");
+        assertThatThrownBy(() -> write(route, "builtin/x", Map.of())).hasMessageContaining("no such template");
     }
 
     @Test
     void haproxyTemplateGrantsSessionsOnlyOnTheNamedNode() {
         List<String> parts =
-                List.of(
-                        "lb", "LB1", ".", ":", " ", "\"", "\\", "${", "$", "{", "}", "\n", "#", "é",
-                        "*", "%s");
+                List.of("lb", "LB1", ".", ":", " ", "\"", "\\", "${", "$", "{", "}", "\n", "#", "é", "*", "%s");
         var random = new Random(1);
         for (int i = 0; i < 60; i++) {
-            String node =
-                    random.ints(1 + random.nextInt(6), 0, parts.size())
-                            .mapToObj(parts::get)
-                            .collect(Collectors.joining());
+            String node = random.ints(1 + random.nextInt(6), 0, parts.size())
+                    .mapToObj(parts::get)
+                    .collect(Collectors.joining());
 
             CompiledPolicy rules = haproxyRules(node);
 
@@ -470,22 +429,21 @@ final class AclEndpointTest {
 
         assertThat(rules.allows(Permission.read(Resource.SERVICE, "web"))).isTrue();
         assertThat(rules.allows(Permission.read(Resource.NODE, "db1"))).isTrue();
-        assertThat(rules.allows(Permission.write(Resource.KEY, "registry-haproxy/lb1/x"))).isTrue();
-        assertThat(rules.grantsAnyWithPrefix(Permission.write(Resource.SESSION, ""))).isFalse();
+        assertThat(rules.allows(Permission.write(Resource.KEY, "registry-haproxy/lb1/x")))
+                .isTrue();
+        assertThat(rules.grantsAnyWithPrefix(Permission.write(Resource.SESSION, "")))
+                .isFalse();
     }
 
     private CompiledPolicy haproxyRules(String node) {
         var policy =
-                new AclGrants.TemplatedPolicy(
-                        "builtin/registry-haproxy", new AclGrants.Variables(node), List.of());
-        return rules(
-                create(token("", new AclGrants(List.of(), List.of(), List.of(), List.of(policy)))));
+                new AclGrants.TemplatedPolicy("builtin/registry-haproxy", new AclGrants.Variables(node), List.of());
+        return rules(create(token("", new AclGrants(List.of(), List.of(), List.of(), List.of(policy)))));
     }
 
     private List<String> descriptions(String... parameters) {
         String[] all =
-                Stream.concat(Stream.of("token=root"), Stream.of(parameters))
-                        .toArray(String[]::new);
+                Stream.concat(Stream.of("token=root"), Stream.of(parameters)).toArray(String[]::new);
         return json(test.text("GET /v1/acl/tokens", "", all)).findValuesAsText("Description");
     }
 
@@ -508,24 +466,15 @@ final class AclEndpointTest {
 
     @Test
     void rejectsInvalidTokenRequests() {
-        AclToken reserved =
-                AclTables.newToken(
-                        "00000000-0000-0000-0000-000000000009", "", "", AclGrants.NONE, "");
+        AclToken reserved = AclTables.newToken("00000000-0000-0000-0000-000000000009", "", "", AclGrants.NONE, "");
         String self = accessor(json(test.text("GET /v1/acl/token/self", "", "token=root")));
         var nameless =
-                new AclGrants(
-                        List.of(),
-                        List.of(new AclGrants.ServiceIdentity("", List.of())),
-                        List.of(),
-                        List.of());
+                new AclGrants(List.of(), List.of(new AclGrants.ServiceIdentity("", List.of())), List.of(), List.of());
 
         assertRejected("Invalid Token: AccessorID: UUIDs with the prefix", () -> create(reserved));
         assertRejected(
-                "Service identity is missing the service name field on this token",
-                () -> create(token("", nameless)));
-        assertRejected(
-                "Deletion of the request's authorization token is not permitted",
-                () -> delete("token", self));
+                "Service identity is missing the service name field on this token", () -> create(token("", nameless)));
+        assertRejected("Deletion of the request's authorization token is not permitted", () -> delete("token", self));
     }
 
     @Test
@@ -543,10 +492,9 @@ final class AclEndpointTest {
         String reader = "token=" + secret(create(token("", policies("audit"))));
         JsonNode target = create(token("target", AclGrants.NONE));
 
-        for (String response :
-                List.of(
-                        test.text("GET /v1/acl/token/", accessor(target), reader),
-                        test.text("GET /v1/acl/tokens", "", reader))) {
+        for (String response : List.of(
+                test.text("GET /v1/acl/token/", accessor(target), reader),
+                test.text("GET /v1/acl/tokens", "", reader))) {
             assertThat(response)
                     .contains("target")
                     .doesNotContain(secret(target), target.path("Hash").asText());

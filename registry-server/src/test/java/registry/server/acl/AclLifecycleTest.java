@@ -32,16 +32,19 @@ import registry.server.fsm.Fsm;
 import registry.server.state.State;
 
 /**
- * Tests where and for how long a token's permissions apply. The token has a role, whose policy
- * allows reading keys. In requests, {@code $token}, {@code $role} and {@code $policy} stand for
- * their IDs.
+ * Tests where and for how long a token's permissions apply. The token has a role, whose policy allows reading keys. In
+ * requests, {@code $token}, {@code $role} and {@code $policy} stand for their IDs.
  */
 class AclLifecycleTest {
     private static final String ROOT = "root";
     private static final String AUTHORIZE = "POST /v1/internal/acl/authorize";
 
-    @TempDir private Path dataDir;
-    @AutoClose private TestServer test;
+    @TempDir
+    private Path dataDir;
+
+    @AutoClose
+    private TestServer test;
+
     private final StateTokenResolver resolver =
             new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), Clock.SYSTEM);
     private final Map<String, String> ids = new HashMap<>();
@@ -49,10 +52,7 @@ class AclLifecycleTest {
 
     @BeforeEach
     void createToken() {
-        test =
-                new TestServer(
-                        dataDir,
-                        AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement(ROOT));
+        test = new TestServer(dataDir, AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement(ROOT));
         await().pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(5))
                 .until(() -> AclTables.bySecret(test.state(), ROOT) != null);
@@ -60,21 +60,21 @@ class AclLifecycleTest {
         ids.put("$readOnly", AclTables.READ_ONLY.id());
         ids.put("$unknown", "11111111-2222-3333-4444-555555555555");
         ids.put("$rules", "key_prefix \\\"\\\" { policy = \\\"read\\\" }");
-        ids.put("$policy", send("PUT policy", "{'Name':'p','Rules':'$rules'}").path("ID").asText());
+        ids.put(
+                "$policy",
+                send("PUT policy", "{'Name':'p','Rules':'$rules'}").path("ID").asText());
         ids.put(
                 "$role",
-                send("PUT role", "{'Name':'r','Policies':[{'Name':'p'}]}").path("ID").asText());
+                send("PUT role", "{'Name':'r','Policies':[{'Name':'p'}]}")
+                        .path("ID")
+                        .asText());
         JsonNode token = send("PUT token", "{'Roles':[{'Name':'r'}]}");
         ids.put("$token", token.path("AccessorID").asText());
         secret = token.path("SecretID").asText();
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '"',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
                     PUT token/$token      | {}
                     PUT role/$role        | {'Name':'r'}
                     PUT policy/$policy    | {'Name':'p'}
@@ -91,11 +91,7 @@ class AclLifecycleTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '"',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
                     SERVICE | {'ServiceIdentities':[{'ServiceName':'x','Datacenters':['%s']}]}
                     NODE    | {'NodeIdentities':[{'NodeName':'x','Datacenter':'%s'}]}
                     SERVICE | {'TemplatedPolicies':[{'TemplateName':'builtin/service','TemplateVariables':{'Name':'x'},'Datacenters':['%s']}]}
@@ -110,11 +106,7 @@ class AclLifecycleTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '"',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
                     PUT token                | {'ExpirationTTL':'59s'}                      | less than 1m0s
                     PUT token                | {'ExpirationTTL':'24h1s'}                    | more than 24h0m0s
                     PUT token                | {'AccessorID':'$token'}                      | AccessorID is already in use
@@ -151,11 +143,7 @@ class AclLifecycleTest {
 
     /** A response includes the names of linked objects, so their changes must end its query. */
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '"',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
                     PUT policy/$policy    | {'Name':'p'}   | policies
                     PUT policy/$policy    | {'Name':'new'} | policies roles tokens
                     DELETE policy/$policy | {}             | policies roles tokens
@@ -182,10 +170,13 @@ class AclLifecycleTest {
 
     @Test
     void managementPolicyCanBeRenamedButNotLimitedToADatacenter() {
-        String rules = test.state().get(AclTables.POLICIES, AclTables.MANAGEMENT).rules();
+        String rules =
+                test.state().get(AclTables.POLICIES, AclTables.MANAGEMENT).rules();
         String body = "{'Name':'admin','Rules':" + TextNode.valueOf(rules) + ",'Datacenters':[%s]}";
 
-        assertThat(send("PUT policy/$management", body.formatted("")).path("Name").asText())
+        assertThat(send("PUT policy/$management", body.formatted(""))
+                        .path("Name")
+                        .asText())
                 .isEqualTo("admin");
         assertThatThrownBy(() -> send("PUT policy/$management", body.formatted("'dc2'")))
                 .hasMessageContaining("Changing the Datacenters");
@@ -205,7 +196,8 @@ class AclLifecycleTest {
 
     @Test
     void acceptsTheLongestLifetime() {
-        assertThat(send("PUT token", "{'ExpirationTTL':'24h'}").has("ExpirationTime")).isTrue();
+        assertThat(send("PUT token", "{'ExpirationTTL':'24h'}").has("ExpirationTime"))
+                .isTrue();
     }
 
     @Test
@@ -276,8 +268,7 @@ class AclLifecycleTest {
         String[] parts = substitute(request).split("[ /]");
         String route = parts[0] + " /v1/acl/" + parts[1] + (parts.length > 2 ? "/" : "");
         JsonNode json = Json.tree(substitute(body.replace('\'', '"')).getBytes(UTF_8));
-        return TokenContext.as(
-                ROOT, () -> test.write(route, parts.length > 2 ? parts[2] : "", json));
+        return TokenContext.as(ROOT, () -> test.write(route, parts.length > 2 ? parts[2] : "", json));
     }
 
     private String substitute(String template) {

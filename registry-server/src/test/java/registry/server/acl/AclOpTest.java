@@ -18,35 +18,21 @@ import registry.server.state.Tx;
 
 final class AclOpTest {
     /**
-     * The hashes and stored rows of ACL objects must not change between versions, because servers
-     * of different versions apply the same commands.
+     * The hashes and stored rows of ACL objects must not change between versions, because servers of different versions
+     * apply the same commands.
      */
     @Test
     void hashesAndRowsAreStable() {
         var tx = new Tx(State.empty(), 7, 1_000);
         var policy = new AclPolicy("p1", "app", "<d>", "acl = \"read\"", List.of(), "", 0, 0);
-        var identities =
-                new AclGrants(
-                        List.of(new Link("", "app")),
-                        List.of(new AclGrants.ServiceIdentity("web", List.of("dc1"))),
-                        List.of(),
-                        List.of(new AclGrants.TemplatedPolicy("builtin/dns", null, List.of())));
+        var identities = new AclGrants(
+                List.of(new Link("", "app")),
+                List.of(new AclGrants.ServiceIdentity("web", List.of("dc1"))),
+                List.of(),
+                List.of(new AclGrants.TemplatedPolicy("builtin/dns", null, List.of())));
         var role = new AclRole("r1", "ops", "", identities, "", 0, 0);
         var given = new AclGrants(List.of(new Link("p1", "")), List.of(), List.of(), List.of());
-        var token =
-                new AclToken(
-                        "a1",
-                        "s1",
-                        "t",
-                        List.of(new Link("", "ops")),
-                        given,
-                        false,
-                        "",
-                        "",
-                        "now",
-                        "",
-                        0,
-                        0);
+        var token = new AclToken("a1", "s1", "t", List.of(new Link("", "ops")), given, false, "", "", "now", "", 0, 0);
 
         assertThat(new AclOp.PutPolicy(policy, true).apply(tx))
                 .contains("\"Hash\":\"X3FvLADOeEL495BdAUG2lZk2SLgbvXcJ5ENZLhVPHMI=\"");
@@ -63,34 +49,22 @@ final class AclOpTest {
         assertThat(row.deadline()).isEqualTo(1_005);
         assertThat(tx.indexes())
                 .isEqualTo(
-                        Map.of(
-                                "acl",
-                                7L,
-                                "acl-bootstrap",
-                                7L,
-                                "acl-policies",
-                                7L,
-                                "acl-roles",
-                                7L,
-                                "acl-tokens",
-                                7L));
+                        Map.of("acl", 7L, "acl-bootstrap", 7L, "acl-policies", 7L, "acl-roles", 7L, "acl-tokens", 7L));
     }
 
     /**
-     * Verifies that the remaining lifetime of a replicated token is computed from the primary
-     * datacenter's clock, because the wall clocks of two datacenters may be hours apart.
+     * Verifies that the remaining lifetime of a replicated token is computed from the primary datacenter's clock,
+     * because the wall clocks of two datacenters may be hours apart.
      */
     @Test
     void replicaLifetimeUsesPrimaryClock() {
         Instant primaryNow = Instant.now().plus(Duration.ofHours(5));
         String end = primaryNow.plusSeconds(90).toString();
-        var token =
-                new AclToken(
-                        "a1", "s1", "t", List.of(), AclGrants.NONE, false, "", end, "", "h", 1, 1);
-        var source =
-                new AclReplicationPayload(
-                        "c", "", primaryNow, true, List.of(), List.of(), List.of(token));
-        assertThat(new ReplicatedAclTable.Difference(State.empty(), source).nextCommand().tokens())
+        var token = new AclToken("a1", "s1", "t", List.of(), AclGrants.NONE, false, "", end, "", "h", 1, 1);
+        var source = new AclReplicationPayload("c", "", primaryNow, true, List.of(), List.of(), List.of(token));
+        assertThat(new ReplicatedAclTable.Difference(State.empty(), source)
+                        .nextCommand()
+                        .tokens())
                 .extracting(AclOp.CreateToken::lifetimeMillis)
                 .containsExactly(90_000L);
     }

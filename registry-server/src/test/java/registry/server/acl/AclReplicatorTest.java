@@ -54,11 +54,14 @@ final class AclReplicatorTest {
     private static final String RULES = "key_prefix \"\" { policy = \"read\" }";
 
     private final AtomicBoolean isLeader = new AtomicBoolean(true);
-    private final AtomicReference<Instant> now =
-            new AtomicReference<>(Instant.parse("2026-01-01T00:00:00Z"));
+    private final AtomicReference<Instant> now = new AtomicReference<>(Instant.parse("2026-01-01T00:00:00Z"));
 
-    @TempDir private Path primaryDir;
-    @TempDir private Path dataDir;
+    @TempDir
+    private Path primaryDir;
+
+    @TempDir
+    private Path dataDir;
+
     private volatile TestServer primary;
     private TestServer secondary;
     private PrimaryLink link;
@@ -107,17 +110,15 @@ final class AclReplicatorTest {
 
     /** Starts a server and waits until its built-in tokens exist. */
     private static TestServer server(Path dataDir, String management) {
-        var config =
-                AclConfig.enabledWith(DefaultPolicy.DENY)
-                        .withInitialManagement(management)
-                        .withTrustedMembers(true);
+        var config = AclConfig.enabledWith(DefaultPolicy.DENY)
+                .withInitialManagement(management)
+                .withTrustedMembers(true);
         var server = new TestServer(dataDir, config);
         // One command creates the built-in tokens and the global-management policy.
         ServerRequest listPolicies = TestServer.query("GET /v1/acl/policies", "", 0, Duration.ZERO);
         await().ignoreExceptions()
-                .until(() ->
-                        TestServer.write(server.server.privilegedClient(), listPolicies)
-                                .contains("global-management"));
+                .until(() -> TestServer.write(server.server.privilegedClient(), listPolicies)
+                        .contains("global-management"));
         return server;
     }
 
@@ -132,19 +133,18 @@ final class AclReplicatorTest {
         secondary.server.startAclReplication(new PrimaryDatacenter("dc0", link, () -> ROOT));
     }
 
-    private static JsonNode write(
-            TestServer target, String secret, String route, String id, Object body) {
+    private static JsonNode write(TestServer target, String secret, String route, String id, Object body) {
         return TokenContext.as(secret, () -> target.write(route, id, body));
     }
 
-    private static String createPolicy(
-            TestServer target, String secret, String name, String rules) {
+    private static String createPolicy(TestServer target, String secret, String name, String rules) {
         var policy = Map.of("Name", name, "Rules", rules);
-        return write(target, secret, "PUT /v1/acl/policy", "", policy).path("ID").asText();
+        return write(target, secret, "PUT /v1/acl/policy", "", policy)
+                .path("ID")
+                .asText();
     }
 
-    private static JsonNode createToken(
-            TestServer target, String secret, String policy, boolean local) {
+    private static JsonNode createToken(TestServer target, String secret, String policy, boolean local) {
         var policies = List.of(Map.of("Name", policy));
         var token = Map.of("Description", policy, "Policies", policies, "Local", local);
         return write(target, secret, "PUT /v1/acl/token", "", token);
@@ -187,10 +187,8 @@ final class AclReplicatorTest {
         deleteToken(primary, created);
         await().until(() -> !mayRead(created.path("SecretID").asText()));
         for (String token : List.of("", ROOT, "unknown")) {
-            assertThatThrownBy(() ->
-                            TokenContext.as(
-                                    token,
-                                    () -> secondary.write("PUT /v1/acl/bootstrap", "", Map.of())))
+            assertThatThrownBy(
+                            () -> TokenContext.as(token, () -> secondary.write("PUT /v1/acl/bootstrap", "", Map.of())))
                     .hasMessage("ACLs must be bootstrapped in the primary datacenter dc0");
         }
     }
@@ -202,8 +200,7 @@ final class AclReplicatorTest {
         byte[] replicated = Archives.of(secondary.state(), Fsm.TABLES);
         secondary.close();
         secondary = server(dataDir, "");
-        new RestoreUploader(secondary.server.privilegedClient())
-                .run(new ByteArrayInputStream(replicated));
+        new RestoreUploader(secondary.server.privilegedClient()).run(new ByteArrayInputStream(replicated));
 
         Supplier<JsonNode> bootstrap = () -> secondary.write("PUT /v1/acl/bootstrap", "", Map.of());
         String denial = assertThrows(ApiException.class, bootstrap::get).text();
@@ -214,8 +211,8 @@ final class AclReplicatorTest {
     }
 
     /**
-     * The replicator's blocking query expires after 15 seconds, so only a wakeup can meet the
-     * deadline. If a busy host misses the deadline, the scenario is repeated.
+     * The replicator's blocking query expires after 15 seconds, so only a wakeup can meet the deadline. If a busy host
+     * misses the deadline, the scenario is repeated.
      */
     @Test
     void deletionWakesReplication() {
@@ -228,33 +225,28 @@ final class AclReplicatorTest {
             await().until(() -> mayRead(secret));
             deleteToken(primary, token);
             await().until(() -> !mayRead(secret));
-            assertThat(Duration.ofNanos(System.nanoTime() - createdNanos))
-                    .isLessThan(Duration.ofSeconds(10));
+            assertThat(Duration.ofNanos(System.nanoTime() - createdNanos)).isLessThan(Duration.ofSeconds(10));
         });
     }
 
     @Test
     void reportsDeniedReplicationToken() {
         secondary.server.startAclReplication(new PrimaryDatacenter("dc0", link, () -> "made up"));
-        await().until(() ->
-                status("")
-                        .lastErrorMessage()
-                        .equals(
-                                "the primary datacenter rejected the token in acl.tokens.replication: ACL not found"));
+        await().until(() -> status("")
+                .lastErrorMessage()
+                .equals("the primary datacenter rejected the token in acl.tokens.replication: ACL not found"));
     }
 
     /** Starts a replicator with its own store, which reads {@link #isLeader} and {@link #now}. */
     private AclReplicator standaloneReplicator(Supplier<String> secret) {
         var store = new StateStore(new StateWatches(waiters -> {}));
-        var proposer =
-                new Proposer() {
-                    @Override
-                    public <R> R propose(Op<R> op) {
-                        store.replace(
-                                Fsm.after(store.current(), store.current().index() + 1, 0, op));
-                        return null;
-                    }
-                };
+        var proposer = new Proposer() {
+            @Override
+            public <R> R propose(Op<R> op) {
+                store.replace(Fsm.after(store.current(), store.current().index() + 1, 0, op));
+                return null;
+            }
+        };
         return new AclReplicator(
                 new PrimaryDatacenter("dc0", link, secret),
                 store,
@@ -303,7 +295,8 @@ final class AclReplicatorTest {
     @Test
     void reportsPauseUntilRebuiltPrimaryIsAccepted(@TempDir Path emptyDir) {
         createPolicy(primary, ROOT, "app", RULES);
-        String secret = createToken(primary, ROOT, "app", false).path("SecretID").asText();
+        String secret =
+                createToken(primary, ROOT, "app", false).path("SecretID").asText();
         startReplication();
         await().until(() -> mayRead(secret));
 
@@ -345,9 +338,8 @@ final class AclReplicatorTest {
     }
 
     /**
-     * Permissions must not change while the primary datacenter is unreachable. Consul behaves
-     * differently: it grants all permissions to the first request during the outage, regardless of
-     * that request's token.
+     * Permissions must not change while the primary datacenter is unreachable. Consul behaves differently: it grants
+     * all permissions to the first request during the outage, regardless of that request's token.
      */
     @Test
     void resolvesTokensLocallyWhilePrimaryIsUnreachable() {
@@ -380,8 +372,7 @@ final class AclReplicatorTest {
         startReplication();
 
         await().until(() -> status("own").conflicts().size() == 2);
-        assertThat(status("").conflicts())
-                .containsExactly("some objects; listing them requires acl:read");
+        assertThat(status("").conflicts()).containsExactly("some objects; listing them requires acl:read");
         assertThat(status("own").conflicts())
                 .containsExactly(
                         "policy \"app\": its name, ID or secret conflicts with a local object",
@@ -419,12 +410,7 @@ final class AclReplicatorTest {
         }
         Files.writeString(reset, rejection.replaceAll("\\D", ""));
         primary.write("PUT /v1/acl/bootstrap", "", Map.of());
-        write(
-                primary,
-                ROOT,
-                "PUT /v1/acl/token/",
-                Authorizer.ANONYMOUS,
-                Map.of("Description", "x"));
+        write(primary, ROOT, "PUT /v1/acl/token/", Authorizer.ANONYMOUS, Map.of("Description", "x"));
         deleteToken(primary, token);
         await().until(() -> !mayRead(secret));
     }
@@ -433,19 +419,18 @@ final class AclReplicatorTest {
     @Test
     void sendsAllObjectsWhenContentDiffersAtSameIndex() {
         State base = primary.state();
-        List<State> histories =
-                Stream.of("lost", "new")
-                        .map(name ->
-                                new AclOp.PutPolicy(
-                                        AclPolicy.of(UUID.randomUUID().toString(), name, "", RULES),
-                                        true))
-                        .map(op -> Fsm.after(base, base.index() + 1, 0, op))
-                        .toList();
-        String known = AclReplicationPayload.of(histories.getFirst(), "", Instant.now()).digest();
+        List<State> histories = Stream.of("lost", "new")
+                .map(name -> new AclOp.PutPolicy(AclPolicy.of(UUID.randomUUID().toString(), name, "", RULES), true))
+                .map(op -> Fsm.after(base, base.index() + 1, 0, op))
+                .toList();
+        String known = AclReplicationPayload.of(histories.getFirst(), "", Instant.now())
+                .digest();
 
-        assertThat(AclReplicationPayload.of(histories.getFirst(), known, Instant.now()).complete())
+        assertThat(AclReplicationPayload.of(histories.getFirst(), known, Instant.now())
+                        .complete())
                 .isFalse();
-        assertThat(AclReplicationPayload.of(histories.getLast(), known, Instant.now()).policies())
+        assertThat(AclReplicationPayload.of(histories.getLast(), known, Instant.now())
+                        .policies())
                 .extracting(AclPolicy::name)
                 .containsExactly("new");
     }

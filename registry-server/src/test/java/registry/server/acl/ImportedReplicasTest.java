@@ -16,32 +16,25 @@ import registry.server.state.State;
 
 /** Replicates ACLs to a datacenter whose own ACLs were imported from Consul. */
 final class ImportedReplicasTest {
-    private static final Op<?> IMPORT =
-            tx -> {
-                tx.bumpIndex(ReplicatedAclTable.IMPORTED);
-                return true;
-            };
+    private static final Op<?> IMPORT = tx -> {
+        tx.bumpIndex(ReplicatedAclTable.IMPORTED);
+        return true;
+    };
 
     private State primary;
     private State secondary;
 
     @BeforeEach
     void changePrimaryAfterLastReplicationByConsul() {
-        secondary =
-                after(
-                        State.empty(),
-                        new AclOp.Initialize("2020-01-01T00:00:00Z", null),
-                        putPolicy("write"),
-                        new AclOp.PutRole(
-                                new AclRole("r", "r", "", AclGrants.NONE, "", 0, 0), true),
-                        createToken("kept", false),
-                        createToken("revoked", false));
-        primary =
-                after(
-                        secondary,
-                        putPolicy("read"),
-                        new AclOp.DeleteRole("r"),
-                        new AclOp.DeleteTokens(List.of("revoked")));
+        secondary = after(
+                State.empty(),
+                new AclOp.Initialize("2020-01-01T00:00:00Z", null),
+                putPolicy("write"),
+                new AclOp.PutRole(new AclRole("r", "r", "", AclGrants.NONE, "", 0, 0), true),
+                createToken("kept", false),
+                createToken("revoked", false));
+        primary = after(
+                secondary, putPolicy("read"), new AclOp.DeleteRole("r"), new AclOp.DeleteTokens(List.of("revoked")));
     }
 
     @Test
@@ -54,8 +47,7 @@ final class ImportedReplicasTest {
                 .extracting(AclToken::secretId)
                 .containsExactlyInAnyOrder("anonymous", "kept", "local", "own");
         assertThat(secondary.table(AclTables.ROLES).rows()).isEmpty();
-        assertThat(secondary.table(AclTables.POLICIES).rows())
-                .containsOnlyKeys(AclTables.MANAGEMENT, "p");
+        assertThat(secondary.table(AclTables.POLICIES).rows()).containsOnlyKeys(AclTables.MANAGEMENT, "p");
         assertThat(secondary.get(AclTables.POLICIES, "p").rules()).contains("read");
     }
 
@@ -104,7 +96,6 @@ final class ImportedReplicasTest {
 
     private static Op<?> createToken(String id, boolean isLocal) {
         return new AclOp.CreateToken(
-                new AclToken(id, id, "", List.of(), AclGrants.NONE, isLocal, "", "", "", "", 0, 0),
-                0);
+                new AclToken(id, id, "", List.of(), AclGrants.NONE, isLocal, "", "", "", "", 0, 0), 0);
     }
 }

@@ -41,7 +41,10 @@ class InitialManagementTokenTest {
     private static final String SECRET = "leaked";
 
     private final ListAppender<ILoggingEvent> events = new ListAppender<>();
-    @TempDir private Path dir;
+
+    @TempDir
+    private Path dir;
+
     private TestServer test;
     private int members;
 
@@ -50,10 +53,7 @@ class InitialManagementTokenTest {
         events.list = new CopyOnWriteArrayList<>();
         events.start();
         log.addAppender(events);
-        test =
-                new TestServer(
-                        dir,
-                        AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement(SECRET));
+        test = new TestServer(dir, AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement(SECRET));
     }
 
     @AfterEach
@@ -76,8 +76,7 @@ class InitialManagementTokenTest {
         assertThat(events.list).hasSize(1);
 
         for (int i = 0; i < 2; i++) {
-            new RestoreUploader(test.server.privilegedClient())
-                    .run(new ByteArrayInputStream(withoutToken));
+            new RestoreUploader(test.server.privilegedClient()).run(new ByteArrayInputStream(withoutToken));
             deleteToken();
         }
         assertThat(events.list)
@@ -101,10 +100,7 @@ class InitialManagementTokenTest {
         test.consensus.depose();
         test.consensus.elect();
         ApiException denial =
-                awaitWakeUp()
-                        .until(
-                                this::rejectedBootstrap,
-                                e -> e.kind() != ApiException.Kind.NO_LEADER);
+                awaitWakeUp().until(this::rejectedBootstrap, e -> e.kind() != ApiException.Kind.NO_LEADER);
         assertThat(AclTables.bySecret(test.state(), SECRET)).isNotNull();
 
         deleteToken();
@@ -118,7 +114,9 @@ class InitialManagementTokenTest {
     }
 
     private String bootstrap() {
-        return test.write("PUT /v1/acl/bootstrap", "", Map.of()).path("SecretID").asText();
+        return test.write("PUT /v1/acl/bootstrap", "", Map.of())
+                .path("SecretID")
+                .asText();
     }
 
     /** Waits for the token, deletes it, and verifies that it stays deleted. */
@@ -140,8 +138,7 @@ class InitialManagementTokenTest {
     }
 
     private void write(String route, String name) throws InterruptedException {
-        var request =
-                ServerRequest.of(TestRoutes.named(route), name).withBody(Json.write(Map.of()));
+        var request = ServerRequest.of(TestRoutes.named(route), name).withBody(Json.write(Map.of()));
         test.server.privilegedClient().call(request);
     }
 }

@@ -32,28 +32,28 @@ import registry.server.config.AclConfig;
 import registry.server.members.AgentNodeEndpoint;
 import registry.server.members.CatalogMembers;
 
-/**
- * Tests how the leader binds node tokens to nodes. Each agent announces the digest of its node
- * token in gossip.
- */
+/** Tests how the leader binds node tokens to nodes. Each agent announces the digest of its node token in gossip. */
 class NodeTokenBinderTest {
     private static final String WEB = "aaaaaaaa-1111-2222-3333-444444444401";
     private static final String ANOTHER = "aaaaaaaa-1111-2222-3333-444444444402";
     private static final String EXTERNAL_NODE =
             "{\"Node\": \"db\", \"ID\": \"%s\", \"Address\": \"10.0.0.5\"}".formatted(ANOTHER);
 
-    @TempDir Path dataDir;
-    @AutoClose private TestServer test;
+    @TempDir
+    Path dataDir;
+
+    @AutoClose
+    private TestServer test;
+
     private int rounds;
 
     @BeforeEach
     void bindFirstToken() {
-        test =
-                new TestServer(
-                        dataDir,
-                        AclConfig.enabledWith(DefaultPolicy.DENY)
-                                .withInitialManagement("root")
-                                .withTrustedMembers(true));
+        test = new TestServer(
+                dataDir,
+                AclConfig.enabledWith(DefaultPolicy.DENY)
+                        .withInitialManagement("root")
+                        .withTrustedMembers(true));
         announce("web", WEB, "first");
         awaitBound("web", "first");
     }
@@ -66,27 +66,18 @@ class NodeTokenBinderTest {
                 Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest(secret)));
     }
 
-    private void member(
-            String node, String id, MembershipView.State state, Map<String, String> metadata) {
+    private void member(String node, String id, MembershipView.State state, Map<String, String> metadata) {
         test.members.put(node, "10.0.0.1", 0, state, id, metadata);
     }
 
     private void awaitBound(String node, String secret) {
-        awaitWakeUp()
-                .until(() ->
-                        StateTokenResolver.digest(secret)
-                                .equals(AclTables.boundTo(test.state(), node)));
+        awaitWakeUp().until(() -> StateTokenResolver.digest(secret).equals(AclTables.boundTo(test.state(), node)));
     }
 
     private boolean writes(String secret, String node) {
-        return TokenContext.as(
-                secret,
-                () ->
-                        test.register(
-                                """
+        return TokenContext.as(secret, () -> test.register("""
                                 {"Node": "%s", "SkipNodeUpdate": true, "Checks": [{"Name": "disk"}]}
-                                """
-                                        .formatted(node)));
+                                """.formatted(node)));
     }
 
     private void assertDenied(String secret, String node) {
@@ -116,36 +107,27 @@ class NodeTokenBinderTest {
     @ParameterizedTest
     @EnumSource(names = {"ALIVE", "LEAVING", "FAILED", "LEFT"})
     void forgedMemberCannotTakeOverOrRemoveExternalNode(MembershipView.State state) {
-        TokenContext.as(
-                "root", () -> test.register("{\"Node\": \"db\", \"Address\": \"10.0.0.5\"}"));
-        member(
-                "db",
-                ANOTHER,
-                state,
-                Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("forged")));
+        TokenContext.as("root", () -> test.register("{\"Node\": \"db\", \"Address\": \"10.0.0.5\"}"));
+        member("db", ANOTHER, state, Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("forged")));
         awaitReconciliation();
 
         assertThatThrownBy(() -> writes("forged", "db"))
                 .hasMessageMatching("(?s).*(Permission denied|ACL not found).*");
         assertThat(CatalogTable.node(test.state(), "db").address()).isEqualTo("10.0.0.5");
-        assertThat(CatalogTable.check(test.state(), "db", HealthCheck.SERF_HEALTH)).isNull();
+        assertThat(CatalogTable.check(test.state(), "db", HealthCheck.SERF_HEALTH))
+                .isNull();
     }
 
     @ParameterizedTest
     @EnumSource(names = {"ALIVE", "LEAVING", "FAILED", "LEFT"})
     void knowingTheIdOfExternalNodeGrantsNothing(MembershipView.State state) {
         TokenContext.as("root", () -> test.register(EXTERNAL_NODE));
-        member(
-                "db",
-                ANOTHER,
-                state,
-                Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("forged")));
+        member("db", ANOTHER, state, Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("forged")));
         awaitReconciliation();
 
         assertThatThrownBy(() -> writes("forged", "db"))
                 .hasMessageMatching("(?s).*(Permission denied|ACL not found).*");
-        assertThatThrownBy(
-                        () -> TokenContext.as("forged", () -> test.registerAsAgent(EXTERNAL_NODE)))
+        assertThatThrownBy(() -> TokenContext.as("forged", () -> test.registerAsAgent(EXTERNAL_NODE)))
                 .hasMessageMatching("(?s).*(Permission denied|ACL not found).*");
         assertThat(CatalogTable.node(test.state(), "db").address()).isEqualTo("10.0.0.5");
         assertThat(CatalogTable.hasSerfHealth(test.state(), "db")).isFalse();
@@ -155,10 +137,9 @@ class NodeTokenBinderTest {
     void agentWithServiceWriteCannotTakeOverExternalNode() {
         TokenContext.as("root", () -> test.register(EXTERNAL_NODE));
         var grants = Map.of("ServiceIdentities", List.of(Map.of("ServiceName", "api")));
-        String secret =
-                TokenContext.as("root", () -> test.write("PUT /v1/acl/token", "", grants))
-                        .path("SecretID")
-                        .asText();
+        String secret = TokenContext.as("root", () -> test.write("PUT /v1/acl/token", "", grants))
+                .path("SecretID")
+                .asText();
         String unchanged = EXTERNAL_NODE.replace("}", ", \"Service\": {\"Service\": \"api\"}}");
         assertThat(TokenContext.as(secret, () -> test.register(unchanged))).isTrue();
 
@@ -195,19 +176,15 @@ class NodeTokenBinderTest {
                 MembershipView.State.ALIVE,
                 WEB,
                 Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("first")));
-        awaitWakeUp()
-                .until(() -> {
-                    test.nanos.addAndGet(CatalogMembers.CONFIRMATION_DELAY.toNanos());
-                    return serfHealth("web").equals(HealthCheck.CRITICAL);
-                });
+        awaitWakeUp().until(() -> {
+            test.nanos.addAndGet(CatalogMembers.CONFIRMATION_DELAY.toNanos());
+            return serfHealth("web").equals(HealthCheck.CRITICAL);
+        });
         assertThat(CatalogTable.node(test.state(), "web").address()).isEqualTo("10.0.0.1");
 
         TokenContext.as(
                 "first",
-                () ->
-                        test.register(
-                                "{\"Node\": \"web\", \"ID\": \"%s\", \"Address\": \"10.6.6.6\"}"
-                                        .formatted(WEB)));
+                () -> test.register("{\"Node\": \"web\", \"ID\": \"%s\", \"Address\": \"10.6.6.6\"}".formatted(WEB)));
         awaitWakeUp().until(() -> serfHealth("web").equals(HealthCheck.PASSING));
     }
 
@@ -227,9 +204,7 @@ class NodeTokenBinderTest {
                         pick(random, "web", "web", "evil"),
                         pick(random, "10.0.0.1", "10.6.6.6"),
                         0,
-                        random.nextBoolean()
-                                ? MembershipView.State.ALIVE
-                                : pick(random, MembershipView.State.values()),
+                        random.nextBoolean() ? MembershipView.State.ALIVE : pick(random, MembershipView.State.values()),
                         pick(random, WEB, ANOTHER, ""),
                         Map.of(
                                 MembershipView.NODE_TOKEN,
@@ -241,9 +216,10 @@ class NodeTokenBinderTest {
                 advance(Duration.ofSeconds(40));
             }
 
-            assertThat(CatalogTable.node(test.state(), "web")).as("step %d", step).isEqualTo(node);
-            assertThat(AclTables.boundTo(test.state(), "web"))
-                    .isEqualTo(StateTokenResolver.digest("first"));
+            assertThat(CatalogTable.node(test.state(), "web"))
+                    .as("step %d", step)
+                    .isEqualTo(node);
+            assertThat(AclTables.boundTo(test.state(), "web")).isEqualTo(StateTokenResolver.digest("first"));
             assertThat(CatalogTable.check(test.state(), "web", "disk")).isNotNull();
         }
     }
@@ -261,7 +237,8 @@ class NodeTokenBinderTest {
         awaitWakeUp()
                 .pollInterval(Duration.ofMillis(1))
                 .ignoreExceptions()
-                .until(() -> CatalogTable.node(test.state(), "zz-clock").address().equals(address));
+                .until(() ->
+                        CatalogTable.node(test.state(), "zz-clock").address().equals(address));
     }
 
     @Test
@@ -283,20 +260,16 @@ class NodeTokenBinderTest {
     void newInstallationNeedsNodeWriteOrAnOperator(String id, boolean hasToken) {
         assertThat(writes("first", "web")).isTrue();
         announce("web", id, "second");
-        awaitWakeUp()
-                .until(() -> {
-                    advance(CatalogMembers.CONFIRMATION_DELAY);
-                    return serfHealth("web").equals(HealthCheck.CRITICAL);
-                });
-        var register =
-                ServerRequest.of(AgentNodeEndpoint.REGISTER, StateTokenResolver.digest("second"))
-                        .withBody(
-                                Json.write(Map.of("Node", "web", "ID", id, "Address", "10.0.0.1")));
+        awaitWakeUp().until(() -> {
+            advance(CatalogMembers.CONFIRMATION_DELAY);
+            return serfHealth("web").equals(HealthCheck.CRITICAL);
+        });
+        var register = ServerRequest.of(AgentNodeEndpoint.REGISTER, StateTokenResolver.digest("second"))
+                .withBody(Json.write(Map.of("Node", "web", "ID", id, "Address", "10.0.0.1")));
         assertThatThrownBy(() -> send("second", register))
                 .hasFieldOrPropertyWithValue("kind", ApiException.Kind.NAME_RESERVED)
                 .hasMessageEndingWith("registry force-leave web");
-        assertThatThrownBy(() -> send("second", leave(WEB)))
-                .hasMessageContaining("Permission denied");
+        assertThatThrownBy(() -> send("second", leave(WEB))).hasMessageContaining("Permission denied");
 
         send("root", hasToken ? register : ServerRequest.of(AgentNodeEndpoint.FORCE_LEAVE, "web"));
 
@@ -373,16 +346,11 @@ class NodeTokenBinderTest {
 
     @Test
     void bindingSurvivesRaftSnapshot() {
-        var tokens =
-                new StateTokenResolver(
-                        "dc1",
-                        DefaultPolicy.DENY,
-                        _ -> List.of(new StateTokenResolver.Claim("web", "", true)),
-                        Clock.SYSTEM);
+        var tokens = new StateTokenResolver(
+                "dc1", DefaultPolicy.DENY, _ -> List.of(new StateTokenResolver.Claim("web", "", true)), Clock.SYSTEM);
 
         assertThat(tokens.resolve(test.state(), "first").accessor()).isEqualTo("node web");
-        assertThat(tokens.resolve(test.state(), "second").accessor())
-                .isEqualTo(Authorizer.ANONYMOUS);
+        assertThat(tokens.resolve(test.state(), "second").accessor()).isEqualTo(Authorizer.ANONYMOUS);
     }
 
     @Test
@@ -418,8 +386,7 @@ class NodeTokenBinderTest {
     @Test
     void onlyTheAgentsTokenRenamesBoundNode() {
         assertThat(writes("first", "web")).isTrue();
-        String renamed =
-                "{\"Node\": \"renamed\", \"ID\": \"%s\", \"Address\": \"10.0.0.1\"}".formatted(WEB);
+        String renamed = "{\"Node\": \"renamed\", \"ID\": \"%s\", \"Address\": \"10.0.0.1\"}".formatted(WEB);
         test.members.respondToProbes("web", MembershipView.ProbeResult.RUNNING);
         test.members.forget("web");
         announce("renamed", WEB, "second");
@@ -437,8 +404,7 @@ class NodeTokenBinderTest {
 
     @Test
     void onlyTheAgentsTokenChangesCaseOfBoundNodesName() {
-        String renamed =
-                "{\"Node\": \"WEB\", \"ID\": \"%s\", \"Address\": \"10.0.0.1\"}".formatted(WEB);
+        String renamed = "{\"Node\": \"WEB\", \"ID\": \"%s\", \"Address\": \"10.0.0.1\"}".formatted(WEB);
         test.members.respondToProbes("web", MembershipView.ProbeResult.RUNNING);
         test.members.forget("web");
         announce("WEB", WEB, "second");
@@ -456,8 +422,7 @@ class NodeTokenBinderTest {
     void rejectsTokenImmediatelyAfterAgentLeaves() {
         assertThat(writes("first", "web")).isTrue();
 
-        Map<String, String> metadata =
-                Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("first"));
+        Map<String, String> metadata = Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("first"));
         member("web", WEB, MembershipView.State.LEFT, metadata);
 
         assertThatThrownBy(() -> writes("first", "web")).hasMessage("ACL not found");

@@ -44,8 +44,7 @@ final class ReplicatedAclTableTest {
             }
             List<String> conflicts = replicate();
             for (String token : TOKENS) {
-                boolean isReported =
-                        conflicts.stream().anyMatch(each -> each.startsWith("token " + token));
+                boolean isReported = conflicts.stream().anyMatch(each -> each.startsWith("token " + token));
                 assertThat(permissions(secondary, token))
                         .as("token %s in step %d with conflicts %s", token, step, conflicts)
                         .isEqualTo(isReported ? "ACL not found" : permissions(primary, token));
@@ -63,20 +62,7 @@ final class ReplicatedAclTableTest {
             var grants = new AclGrants(links, List.of(), List.of(), List.of());
             var policy = AclPolicy.of(id, id, description, RULES.getFirst());
             var role = new AclRole(id, id, description, grants, "", 0, 0);
-            var token =
-                    new AclToken(
-                            id,
-                            id,
-                            description,
-                            links,
-                            AclGrants.NONE,
-                            false,
-                            "",
-                            "",
-                            "",
-                            "",
-                            0,
-                            0);
+            var token = new AclToken(id, id, description, links, AclGrants.NONE, false, "", "", "", "", 0, 0);
             primary = after(primary, new AclOp.PutPolicy(policy, true));
             primary = after(primary, new AclOp.PutRole(role, true));
             primary = after(primary, new AclOp.CreateToken(token, 0));
@@ -84,13 +70,11 @@ final class ReplicatedAclTableTest {
 
         var payload = AclReplicationPayload.of(primary, "", Instant.now());
         AclOp.Copy copy;
-        while ((copy = new ReplicatedAclTable.Difference(secondary, payload).nextCommand())
-                != null) {
+        while ((copy = new ReplicatedAclTable.Difference(secondary, payload).nextCommand()) != null) {
             assertThat(Json.write(copy).length).isBetween(description.length(), 7 << 20);
             secondary = after(secondary, copy);
             for (String id : ids) {
-                assertThat(permissions(secondary, id))
-                        .isIn("ACL not found", permissions(primary, id));
+                assertThat(permissions(secondary, id)).isIn("ACL not found", permissions(primary, id));
             }
         }
         assertThat(AclReplicationPayload.of(secondary, "", Instant.now()).digest())

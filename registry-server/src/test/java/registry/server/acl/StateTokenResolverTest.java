@@ -27,21 +27,15 @@ final class StateTokenResolverTest {
 
     @Test
     void untrustedAgentResolvesToAnonymousToken() {
-        var tokens =
-                new StateTokenResolver(
-                        "dc1",
-                        DefaultPolicy.DENY,
-                        _ -> List.of(new StateTokenResolver.Claim("n1", "", false)),
-                        clock);
+        var tokens = new StateTokenResolver(
+                "dc1", DefaultPolicy.DENY, _ -> List.of(new StateTokenResolver.Claim("n1", "", false)), clock);
 
-        assertThat(tokens.resolve(State.empty(), "announced").accessor())
-                .isEqualTo(Authorizer.ANONYMOUS);
+        assertThat(tokens.resolve(State.empty(), "announced").accessor()).isEqualTo(Authorizer.ANONYMOUS);
     }
 
     /**
-     * The default policy determines whether an agent without a configured token may register
-     * services. This matches Consul, where such an agent has the permissions of the anonymous
-     * token.
+     * The default policy determines whether an agent without a configured token may register services. This matches
+     * Consul, where such an agent has the permissions of the anonymous token.
      */
     @Test
     void agentMayRegisterServicesOnlyUnderDefaultAllow() {
@@ -57,11 +51,10 @@ final class StateTokenResolverTest {
         var tokens = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), clock);
         State expired = withToken(clock.now().minusSeconds(1));
 
-        assertThatThrownBy(() -> tokens.resolve(expired, "secret"))
-                .hasMessage(ErrorTexts.ACL_NOT_FOUND);
-        assertThatThrownBy(() -> tokens.grant(expired, "secret"))
-                .hasMessage(ErrorTexts.ACL_NOT_FOUND);
-        assertThat(tokens.resolve(withToken(clock.now().plusSeconds(3600)), "secret").accessor())
+        assertThatThrownBy(() -> tokens.resolve(expired, "secret")).hasMessage(ErrorTexts.ACL_NOT_FOUND);
+        assertThatThrownBy(() -> tokens.grant(expired, "secret")).hasMessage(ErrorTexts.ACL_NOT_FOUND);
+        assertThat(tokens.resolve(withToken(clock.now().plusSeconds(3600)), "secret")
+                        .accessor())
                 .isEqualTo("accessor");
     }
 
@@ -73,8 +66,7 @@ final class StateTokenResolverTest {
 
         clock.advance(Duration.ofMillis(301));
 
-        assertThat(tokens.resolve(state, "secret").accessor())
-                .isEqualTo(Authorizer.UNKNOWN_ACCESSOR);
+        assertThat(tokens.resolve(state, "secret").accessor()).isEqualTo(Authorizer.UNKNOWN_ACCESSOR);
     }
 
     @Test
@@ -97,12 +89,11 @@ final class StateTokenResolverTest {
     }
 
     private static State withToken(Instant expiresAt) {
-        AclToken token =
-                AclToken.of(t -> {
-                    t.accessorId = "accessor";
-                    t.secretId = "secret";
-                    t.expirationTime = expiresAt.toString();
-                });
+        AclToken token = AclToken.of(t -> {
+            t.accessorId = "accessor";
+            t.secretId = "secret";
+            t.expirationTime = expiresAt.toString();
+        });
         var tx = new Tx(State.empty(), 1, 1);
         var _ = new AclOp.CreateToken(token, Duration.ofDays(1).toMillis()).apply(tx);
         return tx.after();
@@ -110,10 +101,7 @@ final class StateTokenResolverTest {
 
     private Authorizer agent(DefaultPolicy defaultPolicy) {
         return new StateTokenResolver(
-                        "dc1",
-                        defaultPolicy,
-                        _ -> List.of(new StateTokenResolver.Claim("n1", "", true)),
-                        clock)
+                        "dc1", defaultPolicy, _ -> List.of(new StateTokenResolver.Claim("n1", "", true)), clock)
                 .resolve(State.empty(), "announced");
     }
 
@@ -123,25 +111,16 @@ final class StateTokenResolverTest {
     void readOnlyPolicyNeitherGrantsNorDeniesKeyring(boolean hasKeyringPolicy) {
         String keyring = "keyring = \"read\"";
         var tx = new Tx(State.empty(), 1, 1);
-        AclTables.put(
-                tx, AclTables.POLICIES, AclPolicy.of(AclTables.READ_ONLY.id(), "old", "", keyring));
-        AclTables.put(
-                tx,
-                AclTables.POLICIES,
-                AclPolicy.of("other", "other", "", hasKeyringPolicy ? keyring : ""));
-        var links =
-                List.of(
-                        new AclGrants.Link(AclTables.READ_ONLY.id(), ""),
-                        new AclGrants.Link("other", ""));
+        AclTables.put(tx, AclTables.POLICIES, AclPolicy.of(AclTables.READ_ONLY.id(), "old", "", keyring));
+        AclTables.put(tx, AclTables.POLICIES, AclPolicy.of("other", "other", "", hasKeyringPolicy ? keyring : ""));
+        var links = List.of(new AclGrants.Link(AclTables.READ_ONLY.id(), ""), new AclGrants.Link("other", ""));
         var grants = new AclGrants(links, List.of(), List.of(), List.of());
         AclTables.put(tx, AclTables.newToken("accessor", "secret", "", grants, ""), 0);
 
         Authorizer caller =
-                new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), clock)
-                        .resolve(tx.after(), "secret");
+                new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), clock).resolve(tx.after(), "secret");
 
-        assertThat(caller.allows(Permission.read(Resource.KEYRING, "")))
-                .isEqualTo(hasKeyringPolicy);
+        assertThat(caller.allows(Permission.read(Resource.KEYRING, ""))).isEqualTo(hasKeyringPolicy);
         assertThat(caller.allows(Permission.read(Resource.OPERATOR, ""))).isTrue();
     }
 }

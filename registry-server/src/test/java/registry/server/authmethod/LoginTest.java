@@ -54,8 +54,12 @@ final class LoginTest {
     private static final String ROOT = "root";
     private static final String BAD_SIGNATURE = "verifies the JWT's signature";
 
-    @TempDir private Path dataDir;
-    @AutoClose private TestServer test;
+    @TempDir
+    private Path dataDir;
+
+    @AutoClose
+    private TestServer test;
+
     private HttpServer jwksServer;
     private volatile byte[] jwks;
     private final AtomicInteger fetches = new AtomicInteger();
@@ -63,15 +67,14 @@ final class LoginTest {
 
     @BeforeEach
     void start() {
-        test =
-                new TestServer(
-                        dataDir,
-                        AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement(ROOT));
+        test = new TestServer(dataDir, AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement(ROOT));
         await().pollInterval(Duration.ofMillis(10))
                 .ignoreExceptions()
                 .until(() -> read("policies", "").toString().contains("global-read-only"));
         configure(Map.of());
-        ruleId = rule("service", "${value.service}", "service in value").path("ID").asText();
+        ruleId = rule("service", "${value.service}", "service in value")
+                .path("ID")
+                .asText();
     }
 
     @AfterEach
@@ -83,21 +86,13 @@ final class LoginTest {
 
     @Test
     void tokenRegistersOnlyItsOwnServiceUntilLogout() {
-        JsonNode token =
-                test.write(
-                        "POST /v1/acl/login",
-                        "",
-                        Map.of(
-                                "AuthMethod",
-                                "NOMAD",
-                                "BearerToken",
-                                TRUSTED.sign(claims()) + "\n",
-                                "Meta",
-                                Map.of("a", "b")));
+        JsonNode token = test.write(
+                "POST /v1/acl/login",
+                "",
+                Map.of("AuthMethod", "NOMAD", "BearerToken", TRUSTED.sign(claims()) + "\n", "Meta", Map.of("a", "b")));
         assertThat(token.path("AuthMethod").asText()).isEqualTo("nomad");
         assertThat(token.path("Local").asBoolean()).isTrue();
-        assertThat(token.path("Description").asText())
-                .isEqualTo("token created via login: {\"a\":\"b\"}");
+        assertThat(token.path("Description").asText()).isEqualTo("token created via login: {\"a\":\"b\"}");
         assertThat(canWriteService(token, "web")).isTrue();
         assertThat(canWriteService(token, "db")).isFalse();
 
@@ -119,22 +114,10 @@ final class LoginTest {
             assertDenied("Permission denied", input + ".AAAA");
         }
         for (String header :
-                List.of(
-                        "null",
-                        "[]",
-                        "{}",
-                        "{\"alg\":1}",
-                        "{\"alg\":null}",
-                        "{\"a\":" + "[".repeat(10_000))) {
+                List.of("null", "[]", "{}", "{\"alg\":1}", "{\"alg\":null}", "{\"a\":" + "[".repeat(10_000))) {
             assertDenied("not a signed JWT", base64(header.getBytes(UTF_8)) + ".e30.AAAA");
         }
-        for (String jwt :
-                List.of(
-                        "",
-                        "..",
-                        "a.b",
-                        "a.b.c.d.e",
-                        signingInput(Map.of("alg", "RS256"), claims()) + ".")) {
+        for (String jwt : List.of("", "..", "a.b", "a.b.c.d.e", signingInput(Map.of("alg", "RS256"), claims()) + ".")) {
             assertDenied("not a signed JWT", jwt);
         }
         assertDenied("not a JSON object", TRUSTED.sign(List.of(1)));
@@ -143,45 +126,33 @@ final class LoginTest {
     @Test
     void deniesAlgorithmConfusion() throws Exception {
         String input = signingInput(Map.of("alg", "HS256"), claims());
-        for (byte[] secret :
-                List.of(TRUSTED.pem().getBytes(UTF_8), TRUSTED.keys().getPublic().getEncoded())) {
+        for (byte[] secret : List.of(
+                TRUSTED.pem().getBytes(UTF_8), TRUSTED.keys().getPublic().getEncoded())) {
             Mac mac = Mac.getInstance("HmacSHA256");
             mac.init(new SecretKeySpec(secret, "HmacSHA256"));
             assertDenied("(alg)", input + "." + base64(mac.doFinal(input.getBytes(UTF_8))));
         }
         assertDenied("(alg)", TRUSTED.sign(Map.of("alg", "RS512"), claims(), "SHA512withRSA"));
         configure(Map.of("JWTSupportedAlgs", List.of("RS256", "ES256")));
-        assertDenied(
-                BAD_SIGNATURE, TRUSTED.sign(Map.of("alg", "ES256"), claims(), "SHA256withRSA"));
+        assertDenied(BAD_SIGNATURE, TRUSTED.sign(Map.of("alg", "ES256"), claims(), "SHA256withRSA"));
     }
 
     @Test
     void deniesForeignKeysAndAlteredTokens() {
         assertDenied(BAD_SIGNATURE, OTHER.sign(claims()));
+        assertDenied(BAD_SIGNATURE, OTHER.sign(Map.of("alg", "RS256", "jwk", OTHER.jwk()), claims(), "SHA256withRSA"));
         assertDenied(
                 BAD_SIGNATURE,
-                OTHER.sign(Map.of("alg", "RS256", "jwk", OTHER.jwk()), claims(), "SHA256withRSA"));
-        assertDenied(
-                BAD_SIGNATURE,
-                TRUSTED.sign(
-                        Map.of("alg", "RS256", "crit", List.of("x"), "x", 1),
-                        claims(),
-                        "SHA256withRSA"));
+                TRUSTED.sign(Map.of("alg", "RS256", "crit", List.of("x"), "x", 1), claims(), "SHA256withRSA"));
         String[] parts = TRUSTED.sign(claims()).split("\\.", -1);
-        assertDenied(
-                BAD_SIGNATURE,
-                parts[0] + "." + base64(Json.write(claims("service", "db"))) + "." + parts[2]);
+        assertDenied(BAD_SIGNATURE, parts[0] + "." + base64(Json.write(claims("service", "db"))) + "." + parts[2]);
     }
 
     @Test
     void verifiesEcdsaAndDeniesZeroSignature() {
         TestIssuer ecdsa = TestIssuer.generate("ec", "EC", 256);
-        configure(
-                Map.of(
-                        "JWTValidationPubKeys",
-                        List.of(TRUSTED.pem(), ecdsa.pem()),
-                        "JWTSupportedAlgs",
-                        List.of("ES256")));
+        configure(Map.of(
+                "JWTValidationPubKeys", List.of(TRUSTED.pem(), ecdsa.pem()), "JWTSupportedAlgs", List.of("ES256")));
         var header = Map.of("alg", "ES256");
         assertAccepted(ecdsa.sign(header, claims(), "SHA256withECDSAinP1363Format"));
         assertDenied(BAD_SIGNATURE, signingInput(header, claims()) + "." + base64(new byte[64]));
@@ -223,17 +194,16 @@ final class LoginTest {
 
     @Test
     void claimsCannotInjectRulesOrNames() {
-        for (String name :
-                List.of(
-                        "web\" { policy = \"write\" } acl = \"write",
-                        "",
-                        "*",
-                        "web\n",
-                        "a/b",
-                        "${value.team}",
-                        "$0",
-                        "\u212Aafka",
-                        "a".repeat(257))) {
+        for (String name : List.of(
+                "web\" { policy = \"write\" } acl = \"write",
+                "",
+                "*",
+                "web\n",
+                "a/b",
+                "${value.team}",
+                "$0",
+                "\u212Aafka",
+                "a".repeat(257))) {
             assertDenied("not a valid name", TRUSTED.sign(claims("service", name)));
         }
         assertDenied("invalid name", TRUSTED.sign(claims("service", "-web")));
@@ -243,8 +213,7 @@ final class LoginTest {
         rule("role", "admins", "value.team == ops");
         admin("PUT /v1/acl/role", "", Map.of("Name", "admins"));
         assertDenied(
-                "no binding rule",
-                TRUSTED.sign(claims("service", null, "org", Map.of("team", "global-management"))));
+                "no binding rule", TRUSTED.sign(claims("service", null, "org", Map.of("team", "global-management"))));
         assertDenied("no binding rule", TRUSTED.sign(claims("service", null)));
     }
 
@@ -270,8 +239,7 @@ final class LoginTest {
                         "BindVars",
                         Map.of("Name", "${value.team}")));
 
-        JsonNode token =
-                login(TRUSTED.sign(claims("org", Map.of("team", "Ops"), "groups", List.of("dev"))));
+        JsonNode token = login(TRUSTED.sign(claims("org", Map.of("team", "Ops"), "groups", List.of("dev"))));
 
         assertThat(token.path("Roles").findValuesAsText("Name")).containsExactly("team-ops");
         assertThat(token.path("Policies").findValuesAsText("Name")).containsExactly("readers");
@@ -281,23 +249,15 @@ final class LoginTest {
 
     @Test
     void rejectsOversizedRequestsAndUnknownMethods() {
-        assertFails(
-                "too large",
-                () -> login(TRUSTED.sign(claims("x", "x".repeat(LoginHandler.MAX_REQUEST_BYTES)))));
+        assertFails("too large", () -> login(TRUSTED.sign(claims("x", "x".repeat(LoginHandler.MAX_REQUEST_BYTES)))));
         assertFails(
                 "Invalid Meta",
-                () ->
-                        test.write(
-                                "POST /v1/acl/login",
-                                "",
-                                Map.of(
-                                        "AuthMethod",
-                                        "nomad",
-                                        "Meta",
-                                        Map.of("a", "x".repeat(LoginHandler.MAX_META_BYTES)))));
+                () -> test.write(
+                        "POST /v1/acl/login",
+                        "",
+                        Map.of("AuthMethod", "nomad", "Meta", Map.of("a", "x".repeat(LoginHandler.MAX_META_BYTES)))));
         assertFails(
-                "auth method \"x\" not found",
-                () -> test.write("POST /v1/acl/login", "", Map.of("AuthMethod", "x")));
+                "auth method \"x\" not found", () -> test.write("POST /v1/acl/login", "", Map.of("AuthMethod", "x")));
     }
 
     @Test
@@ -320,9 +280,7 @@ final class LoginTest {
     void loginCommandEnforcesMethodLimitAndDetectsChangedMethod() {
         State state = state();
         var tx = new Tx(state, state.index() + 1, state.time());
-        assertFails(
-                "changed during the login",
-                () -> new AuthMethodOp.Login(token("stale"), 0, 1).apply(tx));
+        assertFails("changed during the login", () -> new AuthMethodOp.Login(token("stale"), 0, 1).apply(tx));
         for (int i = 1; i < AuthMethodOp.Login.MAX_TOKENS_PER_METHOD; i++) {
             AclTables.put(tx, token("token" + i), 0);
         }
@@ -334,19 +292,10 @@ final class LoginTest {
 
     @Test
     void deletingMethodDeletesOnlyItsRulesAndTokens() {
-        admin(
-                "PUT /v1/acl/auth-method",
-                "",
-                Map.of("Name", "other", "Type", "jwt", "Config", config(Map.of())));
-        admin(
-                "PUT /v1/acl/binding-rule",
-                "",
-                Map.of("AuthMethod", "other", "BindType", "service", "BindName", "db"));
-        JsonNode kept =
-                test.write(
-                        "POST /v1/acl/login",
-                        "",
-                        Map.of("AuthMethod", "other", "BearerToken", TRUSTED.sign(claims())));
+        admin("PUT /v1/acl/auth-method", "", Map.of("Name", "other", "Type", "jwt", "Config", config(Map.of())));
+        admin("PUT /v1/acl/binding-rule", "", Map.of("AuthMethod", "other", "BindType", "service", "BindName", "db"));
+        JsonNode kept = test.write(
+                "POST /v1/acl/login", "", Map.of("AuthMethod", "other", "BearerToken", TRUSTED.sign(claims())));
         JsonNode deleted = login(TRUSTED.sign(claims()));
         assertThat(read("tokens", "", "authmethod=nomad").findValuesAsText("SecretID"))
                 .containsExactly(secret(deleted));
@@ -356,40 +305,29 @@ final class LoginTest {
         assertFails("ACL not found", () -> canWriteService(deleted, "web"));
         assertThat(canWriteService(kept, "db")).isTrue();
         assertThat(read("auth-methods", "").findValuesAsText("Name")).containsExactly("other");
-        assertThat(read("binding-rules", "").findValuesAsText("AuthMethod"))
-                .containsExactly("other");
+        assertThat(read("binding-rules", "").findValuesAsText("AuthMethod")).containsExactly("other");
     }
 
     @Test
     void loginTokenCannotBeDetachedFromItsMethod() {
         String id = login(TRUSTED.sign(claims())).path("AccessorID").asText();
-        assertThat(
-                        admin("PUT /v1/acl/token/", id, Map.of("Local", true))
-                                .path("AuthMethod")
-                                .asText())
+        assertThat(admin("PUT /v1/acl/token/", id, Map.of("Local", true))
+                        .path("AuthMethod")
+                        .asText())
                 .isEqualTo("nomad");
         assertFails(
                 "Cannot change AuthMethod",
                 () -> admin("PUT /v1/acl/token/", id, Map.of("Local", true, "AuthMethod", "x")));
         assertFails("Cannot clone", () -> admin("PUT /v1/acl/token/*/clone", id, Map.of()));
-        assertFails(
-                "disallowed outside of Login",
-                () -> admin("PUT /v1/acl/token", "", Map.of("AuthMethod", "nomad")));
+        assertFails("disallowed outside of Login", () -> admin("PUT /v1/acl/token", "", Map.of("AuthMethod", "nomad")));
     }
 
     @Test
     void methodSetsLifetimeAndLocalityOfTokens() {
-        JsonNode method =
-                admin(
-                        "PUT /v1/acl/auth-method/",
-                        "nomad",
-                        Map.of(
-                                "MaxTokenTTL",
-                                "5m",
-                                "TokenLocality",
-                                "global",
-                                "Config",
-                                config(Map.of())));
+        JsonNode method = admin(
+                "PUT /v1/acl/auth-method/",
+                "nomad",
+                Map.of("MaxTokenTTL", "5m", "TokenLocality", "global", "Config", config(Map.of())));
         assertThat(method.path("MaxTokenTTL").asText()).isEqualTo("5m0s");
         JsonNode token = login(TRUSTED.sign(claims()));
         assertThat(token.path("Local").asBoolean()).isFalse();
@@ -402,59 +340,32 @@ final class LoginTest {
     void rejectsInvalidMethodsAndRules() {
         assertFails(
                 "the only supported type is \"jwt\"",
-                () ->
-                        admin(
-                                "PUT /v1/acl/auth-method",
-                                "",
-                                Map.of(
-                                        "Name",
-                                        "k",
-                                        "Type",
-                                        "kubernetes",
-                                        "Config",
-                                        Map.of("Host", "h"))));
-        assertFails(
-                "invalid Name",
-                () -> admin("PUT /v1/acl/auth-method", "", Map.of("Name", "a b", "Type", "jwt")));
-        assertFails(
-                "MaxTokenTTL",
-                () -> admin("PUT /v1/acl/auth-method/", "nomad", Map.of("MaxTokenTTL", "1s")));
+                () -> admin(
+                        "PUT /v1/acl/auth-method",
+                        "",
+                        Map.of("Name", "k", "Type", "kubernetes", "Config", Map.of("Host", "h"))));
+        assertFails("invalid Name", () -> admin("PUT /v1/acl/auth-method", "", Map.of("Name", "a b", "Type", "jwt")));
+        assertFails("MaxTokenTTL", () -> admin("PUT /v1/acl/auth-method/", "nomad", Map.of("MaxTokenTTL", "1s")));
         assertFails("\"HS256\"", () -> configure(Map.of("JWTSupportedAlgs", List.of("HS256"))));
         assertFails("\"none\"", () -> configure(Map.of("JWTSupportedAlgs", List.of("none"))));
         assertFails("exactly one", () -> configure(Map.of("JWKSURL", "http://a")));
         assertFails(
                 "not an http",
-                () ->
-                        configure(
-                                Map.of(
-                                        "JWKSURL",
-                                        "file:///etc/passwd",
-                                        "JWTValidationPubKeys",
-                                        List.of())));
-        assertFails(
-                "OIDCDiscoveryURL is not supported",
-                () -> configure(Map.of("OIDCDiscoveryURL", "http://a")));
-        assertFails(
-                "JWTValidationPubKeys[0]",
-                () -> configure(Map.of("JWTValidationPubKeys", List.of("secret"))));
+                () -> configure(Map.of("JWKSURL", "file:///etc/passwd", "JWTValidationPubKeys", List.of())));
+        assertFails("OIDCDiscoveryURL is not supported", () -> configure(Map.of("OIDCDiscoveryURL", "http://a")));
+        assertFails("JWTValidationPubKeys[0]", () -> configure(Map.of("JWTValidationPubKeys", List.of("secret"))));
         assertFails(
                 "2048",
-                () ->
-                        configure(
-                                Map.of(
-                                        "JWTValidationPubKeys",
-                                        List.of(TestIssuer.generate("", "RSA", 1024).pem()))));
+                () -> configure(Map.of(
+                        "JWTValidationPubKeys",
+                        List.of(TestIssuer.generate("", "RSA", 1024).pem()))));
         assertFails("BindType", () -> rule("group", "a", ""));
         assertFails("ClaimMappings", () -> rule("service", "${value.unmapped}", ""));
         assertFails("invalid BindName", () -> rule("role", "${list.groups}", ""));
         assertFails("no such template", () -> rule("templated-policy", "builtin/x", ""));
         assertFails("Selector \"other\" is not valid", () -> rule("service", "a", "other == 1"));
-        assertFails(
-                "immutable",
-                () -> admin("PUT /v1/acl/binding-rule/", ruleId, Map.of("AuthMethod", "x")));
-        assertFails(
-                "cannot find auth method",
-                () -> admin("PUT /v1/acl/binding-rule", "", Map.of("AuthMethod", "x")));
+        assertFails("immutable", () -> admin("PUT /v1/acl/binding-rule/", ruleId, Map.of("AuthMethod", "x")));
+        assertFails("cannot find auth method", () -> admin("PUT /v1/acl/binding-rule", "", Map.of("AuthMethod", "x")));
     }
 
     @Test
@@ -511,13 +422,7 @@ final class LoginTest {
         assertAccepted(TRUSTED.sign(claims()));
         // This login waits for the fetch to end.
         assertDenied(BAD_SIGNATURE, OTHER.sign(claims()));
-        jwks =
-                Json.write(
-                        Map.of(
-                                "keys",
-                                List.of(TRUSTED.jwk()),
-                                "padding",
-                                "x".repeat(JwksCache.MAX_RESPONSE_BYTES)));
+        jwks = Json.write(Map.of("keys", List.of(TRUSTED.jwk()), "padding", "x".repeat(JwksCache.MAX_RESPONSE_BYTES)));
         advance(JwksCache.REFRESH_INTERVAL);
         await().until(() -> fetches.get() == 2);
         // This login waits for the fetch to end.
@@ -532,25 +437,21 @@ final class LoginTest {
 
     private void useJwks(TestIssuer issuer) throws IOException {
         publish(issuer);
-        jwksServer =
-                HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-        jwksServer.createContext(
-                "/",
-                exchange -> {
-                    try (exchange) {
-                        byte[] body = jwks;
-                        fetches.incrementAndGet();
-                        exchange.sendResponseHeaders(200, 0);
-                        exchange.getResponseBody().write(body);
-                    }
-                });
+        jwksServer = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        jwksServer.createContext("/", exchange -> {
+            try (exchange) {
+                byte[] body = jwks;
+                fetches.incrementAndGet();
+                exchange.sendResponseHeaders(200, 0);
+                exchange.getResponseBody().write(body);
+            }
+        });
         jwksServer.start();
-        configure(
-                Map.of(
-                        "JWTValidationPubKeys",
-                        List.of(),
-                        "JWKSURL",
-                        "http://127.0.0.1:" + jwksServer.getAddress().getPort()));
+        configure(Map.of(
+                "JWTValidationPubKeys",
+                List.of(),
+                "JWKSURL",
+                "http://127.0.0.1:" + jwksServer.getAddress().getPort()));
     }
 
     private void publish(TestIssuer... issuers) {
@@ -564,12 +465,12 @@ final class LoginTest {
     /** Returns the current state, read from a snapshot archive. */
     private State state() {
         try {
-            byte[] archive =
-                    test.server
-                            .privilegedClient()
-                            .call(SnapshotEndpoint.save().streamed(false))
-                            .body();
-            return SnapshotArchive.read(new ByteArrayInputStream(archive), Fsm.TABLES).state();
+            byte[] archive = test.server
+                    .privilegedClient()
+                    .call(SnapshotEndpoint.save().streamed(false))
+                    .body();
+            return SnapshotArchive.read(new ByteArrayInputStream(archive), Fsm.TABLES)
+                    .state();
         } catch (IOException | InterruptedException e) {
             throw new IllegalStateException(e);
         }
@@ -580,38 +481,25 @@ final class LoginTest {
     }
 
     private static Map<String, Object> config(Map<String, ?> changes) {
-        var config =
-                new HashMap<String, Object>(
-                        Map.of(
-                                "JWTValidationPubKeys", List.of(TRUSTED.pem()),
-                                "BoundIssuer", "nomad",
-                                "BoundAudiences", List.of("consul.io"),
-                                "ClaimMappings", Map.of("service", "service", "/org/team", "team"),
-                                "ListClaimMappings", Map.of("groups", "groups")));
+        var config = new HashMap<String, Object>(Map.of(
+                "JWTValidationPubKeys", List.of(TRUSTED.pem()),
+                "BoundIssuer", "nomad",
+                "BoundAudiences", List.of("consul.io"),
+                "ClaimMappings", Map.of("service", "service", "/org/team", "team"),
+                "ListClaimMappings", Map.of("groups", "groups")));
         config.putAll(changes);
         return config;
     }
 
     private void configure(Map<String, ?> changes) {
-        admin(
-                "PUT /v1/acl/auth-method",
-                "",
-                Map.of("Name", "nomad", "Type", "jwt", "Config", config(changes)));
+        admin("PUT /v1/acl/auth-method", "", Map.of("Name", "nomad", "Type", "jwt", "Config", config(changes)));
     }
 
     private JsonNode rule(String type, String name, String selector) {
         return admin(
                 "PUT /v1/acl/binding-rule",
                 "",
-                Map.of(
-                        "AuthMethod",
-                        "nomad",
-                        "BindType",
-                        type,
-                        "BindName",
-                        name,
-                        "Selector",
-                        selector));
+                Map.of("AuthMethod", "nomad", "BindType", type, "BindName", name, "Selector", selector));
     }
 
     private JsonNode admin(String route, String name, Object body) {
@@ -625,8 +513,7 @@ final class LoginTest {
     }
 
     private JsonNode login(String jwt) {
-        return test.write(
-                "POST /v1/acl/login", "", Map.of("AuthMethod", "nomad", "BearerToken", jwt));
+        return test.write("POST /v1/acl/login", "", Map.of("AuthMethod", "nomad", "BearerToken", jwt));
     }
 
     private JsonNode logout(String secret) {
@@ -635,14 +522,8 @@ final class LoginTest {
 
     private boolean canWriteService(JsonNode token, String service) {
         var permission = Map.of("Resource", "service", "Segment", service, "Access", "write");
-        JsonNode result =
-                TokenContext.as(
-                        secret(token),
-                        () ->
-                                test.write(
-                                        "POST /v1/internal/acl/authorize",
-                                        "",
-                                        List.of(permission)));
+        JsonNode result = TokenContext.as(
+                secret(token), () -> test.write("POST /v1/internal/acl/authorize", "", List.of(permission)));
         return result.path(0).path("Allow").asBoolean();
     }
 
@@ -660,8 +541,7 @@ final class LoginTest {
         assertThatThrownBy(() -> login(jwt))
                 .hasMessageContaining(reason)
                 .isInstanceOfSatisfying(
-                        ApiException.class,
-                        e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.FORBIDDEN));
+                        ApiException.class, e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.FORBIDDEN));
         assertThat(state().index()).isEqualTo(index);
     }
 

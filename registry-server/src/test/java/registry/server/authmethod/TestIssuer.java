@@ -14,8 +14,8 @@ import java.util.Map;
 import registry.api.json.Json;
 
 /**
- * A JWT issuer for tests. It signs tokens with JDK classes only, so that the tests do not rely on
- * the library that verifies the tokens.
+ * A JWT issuer for tests. It signs tokens with JDK classes only, so that the tests do not rely on the library that
+ * verifies the tokens.
  */
 record TestIssuer(String keyId, KeyPair keys) {
     static final TestIssuer TRUSTED = generate("first", "RSA", 2048);
@@ -38,19 +38,8 @@ record TestIssuer(String keyId, KeyPair keys) {
      */
     static Map<String, Object> claims(Object... changes) {
         long now = Instant.now().getEpochSecond();
-        var claims =
-                new HashMap<String, Object>(
-                        Map.of(
-                                "iss",
-                                "nomad",
-                                "aud",
-                                "consul.io",
-                                "nbf",
-                                now,
-                                "exp",
-                                now + 3600,
-                                "service",
-                                "web"));
+        var claims = new HashMap<String, Object>(
+                Map.of("iss", "nomad", "aud", "consul.io", "nbf", now, "exp", now + 3600, "service", "web"));
         for (int i = 0; i < changes.length; i += 2) {
             claims.put((String) changes[i], changes[i + 1]);
         }

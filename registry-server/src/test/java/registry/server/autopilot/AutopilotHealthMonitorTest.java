@@ -79,9 +79,7 @@ class AutopilotHealthMonitorTest {
     void serverWithStalledDiskIsUnhealthy(String stalled) {
         for (String name : List.of("s1", "s2", "s3")) {
             Map<String, String> metadata =
-                    name.equals(stalled)
-                            ? Map.of(MembershipView.DISK_STALLED, "stalled")
-                            : Map.of();
+                    name.equals(stalled) ? Map.of(MembershipView.DISK_STALLED, "stalled") : Map.of();
             members.put(name, "10.0.0.1", 8300, MembershipView.State.ALIVE, name, metadata);
         }
 

@@ -18,8 +18,8 @@ import registry.common.identity.MembershipView.State;
 import registry.server.raft.MemberChange;
 
 /**
- * Replaces the servers of a three-server cluster in different orders, using simulated time.
- * Verifies that a quorum remains whenever a server is stopped.
+ * Replaces the servers of a three-server cluster in different orders, using simulated time. Verifies that a quorum
+ * remains whenever a server is stopped.
  */
 class ReplacedServersTest {
     private static final int FAILURE_DETECTION_SECONDS = 4;
@@ -45,9 +45,7 @@ class ReplacedServersTest {
     private void stop(String server) {
         stopped.put(server, now);
         assertThat(voters.stream().filter(voter -> !stopped.containsKey(voter)).count())
-                .as(
-                        "quorum after stopping %s at %s s: voters %s, stopped %s",
-                        server, now, voters, stopped)
+                .as("quorum after stopping %s at %s s: voters %s, stopped %s", server, now, voters, stopped)
                 .isGreaterThan(voters.size() / 2);
     }
 
@@ -56,8 +54,8 @@ class ReplacedServersTest {
     }
 
     /**
-     * Advances time by one second. If the leader has stopped, a new leader is elected. Otherwise,
-     * the leader applies up to {@code maxChanges} planned membership changes.
+     * Advances time by one second. If the leader has stopped, a new leader is elected. Otherwise, the leader applies up
+     * to {@code maxChanges} planned membership changes.
      */
     private void tick(int maxChanges) {
         now++;
@@ -90,12 +88,8 @@ class ReplacedServersTest {
         all.addAll(List.of("a", "b", "c"));
         for (String server : all) {
             if (now >= started.getOrDefault(server, -STARTUP_SECONDS) + STARTUP_SECONDS) {
-                boolean failed =
-                        !isRunning(server)
-                                && now >= stopped.get(server) + FAILURE_DETECTION_SECONDS;
-                members.add(
-                        new VoterChangePlanner.Candidate(
-                                server, server, failed ? State.FAILED : State.ALIVE));
+                boolean failed = !isRunning(server) && now >= stopped.get(server) + FAILURE_DETECTION_SECONDS;
+                members.add(new VoterChangePlanner.Candidate(server, server, failed ? State.FAILED : State.ALIVE));
             }
         }
         var config = AutopilotConfigs.withStabilization(Duration.ofSeconds(stabilization));
@@ -166,8 +160,8 @@ class ReplacedServersTest {
     }
 
     /**
-     * In this test, the leader applies only the first change of each plan. The cluster must keep
-     * its quorum even though the remaining changes are discarded.
+     * In this test, the leader applies only the first change of each plan. The cluster must keep its quorum even though
+     * the remaining changes are discarded.
      */
     @ParameterizedTest
     @ValueSource(ints = {0, 10})

@@ -29,8 +29,7 @@ class VoterChangePlannerTest {
         return new VoterChangePlanner.Candidate(raftId, raftId.substring(0, 1), state);
     }
 
-    private static List<MemberChange> next(
-            VoterChangePlanner voters, VoterChangePlanner.Candidate... members) {
+    private static List<MemberChange> next(VoterChangePlanner voters, VoterChangePlanner.Candidate... members) {
         return voters.next(Arrays.asList(members), (raftId, name) -> raftId.startsWith(name));
     }
 
@@ -79,20 +78,12 @@ class VoterChangePlannerTest {
 
         VoterChangePlanner planner() {
             return new VoterChangePlanner(
-                    "a1",
-                    voters,
-                    responsive,
-                    leavers,
-                    sinceLastContact,
-                    learners,
-                    ready,
-                    autopilot,
-                    timeouts);
+                    "a1", voters, responsive, leavers, sinceLastContact, learners, ready, autopilot, timeouts);
         }
 
         /**
-         * Returns the planned changes. Gossip reports the learners, the responsive voters and the
-         * voters listed in {@code returned} as alive. It reports all other voters as failed.
+         * Returns the planned changes. Gossip reports the learners, the responsive voters and the voters listed in
+         * {@code returned} as alive. It reports all other voters as failed.
          */
         List<MemberChange> next(String... returned) {
             List<VoterChangePlanner.Candidate> members = new ArrayList<>();
@@ -101,8 +92,7 @@ class VoterChangePlannerTest {
                 members.add(member(voter, alive ? State.ALIVE : State.FAILED));
             }
             learners.forEach(learner -> members.add(member(learner, State.ALIVE)));
-            return VoterChangePlannerTest.next(
-                    planner(), members.toArray(VoterChangePlanner.Candidate[]::new));
+            return VoterChangePlannerTest.next(planner(), members.toArray(VoterChangePlanner.Candidate[]::new));
         }
     }
 
@@ -131,12 +121,11 @@ class VoterChangePlannerTest {
     void promotedLearnerReplacesDeadVoter() {
         assertThat(new Group(ABC).unresponsive("c1", STABLE).ready("d1", STABLE).next())
                 .containsExactly(new AddVoter("d1"), new RemoveVoter("c1"));
-        assertThat(
-                        group("a1", "b1", "c1", "d1", "e1")
-                                .unresponsive("e1", STABLE)
-                                .ready("f1", STABLE)
-                                .autopilot(true, 5, STABLE)
-                                .next())
+        assertThat(group("a1", "b1", "c1", "d1", "e1")
+                        .unresponsive("e1", STABLE)
+                        .ready("f1", STABLE)
+                        .autopilot(true, 5, STABLE)
+                        .next())
                 .containsExactly(new AddVoter("f1"), new RemoveVoter("e1"));
     }
 
@@ -154,8 +143,8 @@ class VoterChangePlannerTest {
     }
 
     /**
-     * A voter that has only just stopped responding may be rebooting. The promotion of a learner
-     * must wait until it is clear whether the learner should replace that voter.
+     * A voter that has only just stopped responding may be rebooting. The promotion of a learner must wait until it is
+     * clear whether the learner should replace that voter.
      */
     @Test
     void delaysPromotionWhileVoterIsRecentlyUnresponsive() {
@@ -166,17 +155,16 @@ class VoterChangePlannerTest {
         Group blocked = new Group(ABC).unresponsive("c1", STABLE).ready("d1", STABLE);
         assertThat(blocked.next("c1")).containsExactly(new AddVoter("d1"));
         Group noStabilization = new Group(ABC).autopilot(true, 0, Duration.ZERO);
-        assertThat(
-                        noStabilization
-                                .unresponsive("c1", Duration.ofSeconds(9))
-                                .ready("d1", STABLE)
-                                .next())
+        assertThat(noStabilization
+                        .unresponsive("c1", Duration.ofSeconds(9))
+                        .ready("d1", STABLE)
+                        .next())
                 .isEmpty();
     }
 
     /**
-     * A voter counts as dead only if both gossip and Raft report it as unreachable. One report
-     * alone can be wrong, for example if a single port is blocked.
+     * A voter counts as dead only if both gossip and Raft report it as unreachable. One report alone can be wrong, for
+     * example if a single port is blocked.
      */
     @Test
     void keepsVoterThatIsAliveInGossipOrRaft() {
@@ -190,9 +178,12 @@ class VoterChangePlannerTest {
     void removesDeadVoterIfThreeVotersRemain() {
         assertThat(group("a1", "b1", "c1", "d1").unresponsive("d1", STABLE).next())
                 .containsExactly(new RemoveVoter("d1"));
-        assertThat(group("a1", "b1", "c1", "d1").unresponsive("d1", SHORT).next()).isEmpty();
+        assertThat(group("a1", "b1", "c1", "d1").unresponsive("d1", SHORT).next())
+                .isEmpty();
         assertThat(new Group(ABC).unresponsive("c1", STABLE).next()).isEmpty();
-        assertThat(group("a1", "b1", "c1", "d1", "e1").unresponsive("e1", STABLE).next())
+        assertThat(group("a1", "b1", "c1", "d1", "e1")
+                        .unresponsive("e1", STABLE)
+                        .next())
                 .containsExactly(new RemoveVoter("e1"));
     }
 
@@ -213,8 +204,7 @@ class VoterChangePlannerTest {
         assertThat(four.autopilot(true, 4, STABLE).next()).isEmpty();
         assertThat(four.autopilot(false, 0, STABLE).next()).isEmpty();
         assertThat(four.ready("e1", STABLE).next()).containsExactly(new AddVoter("e1"));
-        assertThat(four.autopilot(true, 4, STABLE).next())
-                .containsExactly(new AddVoter("e1"), new RemoveVoter("d1"));
+        assertThat(four.autopilot(true, 4, STABLE).next()).containsExactly(new AddVoter("e1"), new RemoveVoter("d1"));
     }
 
     @Test
@@ -226,9 +216,9 @@ class VoterChangePlannerTest {
     }
 
     /**
-     * A new leader initially considers all voters responsive. This includes the previous Raft ID of
-     * a server whose disk was wiped. The server must not be promoted under its new Raft ID until
-     * its previous Raft ID can be removed from the voters.
+     * A new leader initially considers all voters responsive. This includes the previous Raft ID of a server whose disk
+     * was wiped. The server must not be promoted under its new Raft ID until its previous Raft ID can be removed from
+     * the voters.
      */
     @Test
     void doesNotPromoteWipedServerWhilePreviousRaftIdIsVoter() {
@@ -249,8 +239,8 @@ class VoterChangePlannerTest {
     }
 
     /**
-     * Gossip alone must not cause the removal of a voter that still responds, because any gossip
-     * member can falsely report that another member has left.
+     * Gossip alone must not cause the removal of a voter that still responds, because any gossip member can falsely
+     * report that another member has left.
      */
     @Test
     void keepsResponsiveVoterThatGossipReportsAsLeft() {
@@ -265,9 +255,12 @@ class VoterChangePlannerTest {
     @Test
     void keepsVoterThatIsNeededForQuorum() {
         Group group = new Group(ABC).unresponsive("b1", LONG);
-        assertThat(VoterChangePlanner.hasQuorumWithout("b1", ABC, group.responsive)).isTrue();
-        assertThat(VoterChangePlanner.hasQuorumWithout("c1", ABC, group.responsive)).isFalse();
-        assertThat(VoterChangePlanner.hasQuorumWithout("a1", Set.of("a1"), Set.of("a1"))).isFalse();
+        assertThat(VoterChangePlanner.hasQuorumWithout("b1", ABC, group.responsive))
+                .isTrue();
+        assertThat(VoterChangePlanner.hasQuorumWithout("c1", ABC, group.responsive))
+                .isFalse();
+        assertThat(VoterChangePlanner.hasQuorumWithout("a1", Set.of("a1"), Set.of("a1")))
+                .isFalse();
         assertThat(next(group.planner(), member("c1", State.LEFT), member("b1", State.ALIVE)))
                 .isEmpty();
     }
@@ -275,8 +268,7 @@ class VoterChangePlannerTest {
     @Test
     void removesFailedOrUnknownLearner() {
         VoterChangePlanner group = group("a1").learner("d1").planner();
-        assertThat(next(group, member("d1", State.FAILED)))
-                .containsExactly(new RemoveLearner("d1"));
+        assertThat(next(group, member("d1", State.FAILED))).containsExactly(new RemoveLearner("d1"));
         assertThat(next(group)).containsExactly(new RemoveLearner("d1"));
     }
 }

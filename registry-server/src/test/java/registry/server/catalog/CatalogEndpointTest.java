@@ -17,20 +17,18 @@ import registry.server.TestServer;
 
 class CatalogEndpointTest {
     private static final String ID = "40e4a748-2192-161a-0510-9bf59fe950b5";
-    @AutoClose private final TestServer test = new TestServer();
+
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     private void assertRejected(String registration, String text) {
         assertThatThrownBy(() -> test.register(registration))
                 .isInstanceOfSatisfying(
-                        ApiException.class,
-                        e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.REFUSED))
+                        ApiException.class, e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.REFUSED))
                 .hasMessage(text);
     }
 
-    /**
-     * An unsupported field must not be dropped silently. The request must fail with an error that
-     * names the field.
-     */
+    /** An unsupported field must not be dropped silently. The request must fail with an error that names the field. */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -43,9 +41,8 @@ class CatalogEndpointTest {
             })
     void rejectsUnsupportedFieldByName(String field, String expectedError) {
         String body = "{'Node':'a','Address':'b'," + field + "}";
-        var request =
-                ServerRequest.of(CatalogEndpoint.REGISTER)
-                        .withBody(body.replace('\'', '"').getBytes(UTF_8));
+        var request = ServerRequest.of(CatalogEndpoint.REGISTER)
+                .withBody(body.replace('\'', '"').getBytes(UTF_8));
         assertThatThrownBy(() -> TestServer.write(test.server, request))
                 .hasMessage("Request decode failed: " + expectedError.replace('\'', '"'));
     }
@@ -53,8 +50,7 @@ class CatalogEndpointTest {
     @Test
     void rejectsSessionCheck() {
         String body =
-                "{'Node':'a','Address':'b','Check':{'Name':'s','Definition':{'SessionName':'%s'}}}"
-                        .replace('\'', '"');
+                "{'Node':'a','Address':'b','Check':{'Name':'s','Definition':{'SessionName':'%s'}}}".replace('\'', '"');
         assertThat(test.register(body.formatted(""))).isTrue();
         assertThatThrownBy(() -> test.register(body.formatted("mine")))
                 .hasMessageContaining("session checks are not supported");
@@ -72,9 +68,7 @@ class CatalogEndpointTest {
 
     @Test
     void agentsMayUseReservedNodeMetadata() {
-        assertThat(
-                        test.register(
-                                "{\"Node\":\"e1\",\"Address\":\"a\",\"NodeMeta\":{\"consul-network-segment\":\"\"}}"))
+        assertThat(test.register("{\"Node\":\"e1\",\"Address\":\"a\",\"NodeMeta\":{\"consul-network-segment\":\"\"}}"))
                 .isTrue();
     }
 
@@ -95,16 +89,14 @@ class CatalogEndpointTest {
 
     @Test
     void reservesNameOfHealthyNode() {
-        test.register(
-                """
+        test.register("""
                 {"Node":"n1","Address":"127.0.0.1","ID":"11111111-2222-3333-4444-555555555501",
                  "Checks":[{"CheckID":"serfHealth","Name":"Serf","Status":"passing"}]}\
                 """);
         assertRejected(
                 "{\"Node\":\"N1\",\"Address\":\"192.168.10.13\",\"ID\":\"50e4a748-2192-161a-0510-9bf59fe950b5\"}",
                 "failed inserting node: Error while renaming Node ID: \"50e4a748-2192-161a-0510-9bf59fe950b5\": Node name N1 is reserved by node 11111111-2222-3333-4444-555555555501 with name n1 (127.0.0.1)");
-        test.register(
-                """
+        test.register("""
                 {"Node":"n1","Address":"127.0.0.1","ID":"11111111-2222-3333-4444-555555555501",
                  "Checks":[{"CheckID":"serfHealth","Name":"Serf","Status":"critical"}]}\
                 """);
@@ -115,16 +107,12 @@ class CatalogEndpointTest {
 
     @Test
     void looksUpNamesCaseInsensitively() {
-        test.register(
-                """
+        test.register("""
                 {"Node":"Foo","Address":"a","ID":"%s","Service":{"ID":"AbC","Service":"Web"},
                  "Checks":[{"Name":"c"}]}\
-                """
-                        .formatted(ID));
-        test.register(
-                "{\"Node\":\"FOO\",\"SkipNodeUpdate\":true,\"Service\":{\"ID\":\"abc\",\"Service\":\"web\"}}");
-        assertThat(test.list("GET /v1/catalog/service/", "WEB", "ServiceID"))
-                .containsExactly("abc");
+                """.formatted(ID));
+        test.register("{\"Node\":\"FOO\",\"SkipNodeUpdate\":true,\"Service\":{\"ID\":\"abc\",\"Service\":\"web\"}}");
+        assertThat(test.list("GET /v1/catalog/service/", "WEB", "ServiceID")).containsExactly("abc");
         assertThat(test.text("GET /v1/catalog/node/", "foo")).contains("\"Node\":\"Foo\"");
         assertThat(test.text("GET /v1/catalog/node/", ID)).contains("\"Node\":\"Foo\"");
         assertThat(test.list("GET /v1/health/node/", "fOO", "Node")).containsExactly("Foo");
@@ -136,16 +124,15 @@ class CatalogEndpointTest {
     @Test
     void sortsRowsOfNearNodeFirst() {
         for (String name : List.of("a", "b", "c")) {
-            test.register(
-                    """
+            test.register("""
                     {"Node":"%s","Address":"a","Service":{"Service":"web"},
                      "Checks":[{"CheckID":"c","ServiceID":"web","Status":"passing"}]}\
-                    """
-                            .formatted(name));
+                    """.formatted(name));
         }
         List<String> fromB = List.of("b", "a", "c");
         assertThat(test.list("GET /v1/catalog/nodes", "", "Node", "near=B")).isEqualTo(fromB);
-        assertThat(test.list("GET /v1/catalog/service/", "web", "Node", "near=b")).isEqualTo(fromB);
+        assertThat(test.list("GET /v1/catalog/service/", "web", "Node", "near=b"))
+                .isEqualTo(fromB);
         assertThat(test.list("GET /v1/health/service/", "web", "Node/Node", "near=b"))
                 .isEqualTo(fromB);
         assertThat(test.list("GET /v1/health/checks/", "web", "Node", "near=b")).isEqualTo(fromB);
@@ -156,13 +143,11 @@ class CatalogEndpointTest {
 
     @Test
     void checksFollowServiceRenameAndDeregistration() {
-        test.register(
-                """
+        test.register("""
                 {"Node":"n","Address":"a","Service":{"ID":"i","Service":"old","Tags":["t"]},
                  "Checks":[{"Name":"c","ServiceID":"i"}]}\
                 """);
-        test.register(
-                "{\"Node\":\"n\",\"Address\":\"a\",\"Service\":{\"ID\":\"i\",\"Service\":\"new\"}}");
+        test.register("{\"Node\":\"n\",\"Address\":\"a\",\"Service\":{\"ID\":\"i\",\"Service\":\"new\"}}");
         assertThat(test.list("GET /v1/health/checks/", "old", "CheckID")).isEmpty();
         assertThat(test.list("GET /v1/health/checks/", "new", "CheckID")).containsExactly("c");
         test.deregister("{\"Node\":\"n\",\"ServiceID\":\"I\"}");
@@ -170,8 +155,8 @@ class CatalogEndpointTest {
     }
 
     /**
-     * Prometheus passes a filter to {@code /v1/catalog/services} and scrapes every service in the
-     * response, so the response must contain only services that have a matching instance.
+     * Prometheus passes a filter to {@code /v1/catalog/services} and scrapes every service in the response, so the
+     * response must contain only services that have a matching instance.
      */
     @Test
     void filtersServiceNamesByInstance() {
@@ -179,8 +164,7 @@ class CatalogEndpointTest {
                 "{\"Node\":\"a\",\"Address\":\"1\",\"Service\":{\"Service\":\"web\",\"Tags\":[\"v1\"],\"Port\":80}}");
         test.register(
                 "{\"Node\":\"b\",\"Address\":\"1\",\"Service\":{\"Service\":\"web\",\"Tags\":[\"v2\"],\"Port\":81}}");
-        test.register(
-                "{\"Node\":\"b\",\"Address\":\"1\",\"Service\":{\"Service\":\"db\",\"Port\":1}}");
+        test.register("{\"Node\":\"b\",\"Address\":\"1\",\"Service\":{\"Service\":\"db\",\"Port\":1}}");
         assertThat(names("ServicePort == 81")).isEqualTo("{\"web\":[\"v2\"]}");
         assertThat(names("Node == b")).isEqualTo("{\"db\":[],\"web\":[\"v2\"]}");
         assertThat(names("v3 in ServiceTags")).isEqualTo("{}");
@@ -193,18 +177,15 @@ class CatalogEndpointTest {
 
     @Test
     void preservesServiceMeshSettings() {
-        String proxy =
-                """
+        String proxy = """
                 {"DestinationServiceName":"web","DestinationServiceID":"web1","LocalServicePort":8080,\
                 "Config":{"protocol":"","a":0},"Upstreams":[{"DestinationName":"db","LocalBindPort":9191}],\
                 "MeshGateway":{"Mode":"local"},"Expose":{}}\
                 """;
-        test.register(
-                """
+        test.register("""
                 {"Node":"a","Address":"1","Service":{"Kind":"connect-proxy","Service":"web-proxy",\
                 "Proxy":%s,"Connect":{"Native":true}}}\
-                """
-                        .formatted(proxy.replace("\"Expose\":{}", "\"Mode\":\"\"")));
+                """.formatted(proxy.replace("\"Expose\":{}", "\"Mode\":\"\"")));
         var shown = Json.tree(test.text("GET /v1/catalog/service/", "web-proxy").getBytes(UTF_8));
         assertThat(shown.at("/0/ServiceKind").textValue()).isEqualTo("connect-proxy");
         assertThat(shown.at("/0/ServiceProxy")).isEqualTo(Json.tree(proxy.getBytes(UTF_8)));
@@ -238,18 +219,15 @@ class CatalogEndpointTest {
     }
 
     private void putCheck(String id, String serviceId, String status, String output) {
-        test.register(
-                """
+        test.register("""
                 {"Node":"n","SkipNodeUpdate":true,
                  "Checks":[{"Name":"%s","ServiceID":"%s","Status":"%s","Output":"%s"}]}
-                """
-                        .formatted(id, serviceId, status, output));
+                """.formatted(id, serviceId, status, output));
     }
 
     private long passingIndex() {
-        return Long.parseLong(
-                test.list("GET /v1/health/service/", "db", "PassingIndex", "passing-index")
-                        .getFirst());
+        return Long.parseLong(test.list("GET /v1/health/service/", "db", "PassingIndex", "passing-index")
+                .getFirst());
     }
 
     @Test
@@ -261,8 +239,7 @@ class CatalogEndpointTest {
 
         test.register(node.formatted("second", "40e4a748-ffff-161a-0510-9bf59fe950b5"));
         assertThat(test.text("GET /v1/catalog/node/", "40e4a748")).isEqualTo("null");
-        assertThat(test.text("GET /v1/catalog/node/", "40e4a748-f"))
-                .contains("\"Node\":\"second\"");
+        assertThat(test.text("GET /v1/catalog/node/", "40e4a748-f")).contains("\"Node\":\"second\"");
 
         test.register(node.formatted("40e4a748-f", ""));
         assertThat(test.text("GET /v1/catalog/node/", "40e4a748-f"))

@@ -10,19 +10,18 @@ import registry.server.TestRoutes;
 import registry.server.TestServer;
 
 class CoordinateEndpointTest {
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     @Test
     void acceptsUpdateAndReturnsNoCoordinates() {
         test.register("{\"Node\":\"n1\",\"Address\":\"a\"}");
-        byte[] update =
-                "{\"Node\":\"n1\",\"Segment\":\"\",\"Coord\":{\"Vec\":[0]}}".getBytes(UTF_8);
+        byte[] update = "{\"Node\":\"n1\",\"Segment\":\"\",\"Coord\":{\"Vec\":[0]}}".getBytes(UTF_8);
 
-        assertThat(
-                        TestServer.write(
-                                test.server,
-                                ServerRequest.of(TestRoutes.named("PUT /v1/coordinate/update"))
-                                        .withBody(update)))
+        assertThat(TestServer.write(
+                        test.server,
+                        ServerRequest.of(TestRoutes.named("PUT /v1/coordinate/update"))
+                                .withBody(update)))
                 .isEmpty();
 
         assertThat(test.text("GET /v1/coordinate/nodes", "")).isEqualTo("[]");

@@ -24,8 +24,7 @@ import registry.server.txn.TxnResultType;
 
 /** Tests the deduplication of commands that arrive repeatedly, late or out of order. */
 class DedupTest {
-    private static final TableDef<String> APPLIED =
-            TableDef.of("applied", String.class, row -> row, List.of());
+    private static final TableDef<String> APPLIED = TableDef.of("applied", String.class, row -> row, List.of());
     private static final List<TableDef<?>> TABLES = List.of(APPLIED, DedupTable.CLIENTS);
 
     private State state = State.empty();
@@ -56,9 +55,7 @@ class DedupTest {
     }
 
     private static State after(Tx tx) {
-        var store =
-                new registry.server.state.StateStore(
-                        new registry.server.state.StateWatches(w -> {}));
+        var store = new registry.server.state.StateStore(new registry.server.state.StateWatches(w -> {}));
         store.commit(tx);
         return store.current();
     }
@@ -86,8 +83,8 @@ class DedupTest {
     }
 
     /**
-     * A client may have only a limited number of pending writes, because every server must store
-     * their results in case the client retries.
+     * A client may have only a limited number of pending writes, because every server must store their results in case
+     * the client retries.
      */
     @Test
     void rejectsWriteBeyondWindow() {
@@ -97,8 +94,8 @@ class DedupTest {
     }
 
     /**
-     * Snapshots must include the stored results, so that a server that has loaded a snapshot still
-     * recognizes duplicate commands.
+     * Snapshots must include the stored results, so that a server that has loaded a snapshot still recognizes duplicate
+     * commands.
      */
     @Test
     void storedResultsSurviveSnapshot() throws Exception {
@@ -116,8 +113,7 @@ class DedupTest {
             apply(id(number, Math.max(1, number - 2)), 0, new Add("a" + number));
         }
         assertThat(client("c1").done()).hasSize(3);
-        assertThatThrownBy(() -> apply(id(7, 7), 0, new Add("a7")))
-                .hasMessageContaining("stale write rejected");
+        assertThatThrownBy(() -> apply(id(7, 7), 0, new Add("a7"))).hasMessageContaining("stale write rejected");
         assertThat(applied()).isEqualTo(10);
     }
 
@@ -132,41 +128,35 @@ class DedupTest {
     void extremeNumbersDoNotBypassTheWindow() {
         assertThatThrownBy(() -> apply(id(5_000, Long.MIN_VALUE), 0, new Add("a")))
                 .hasMessageContaining("pending writes");
-        assertThatThrownBy(() -> apply(id(Long.MIN_VALUE, 1), 0, new Add("a")))
-                .hasMessageContaining("pending writes");
+        assertThatThrownBy(() -> apply(id(Long.MIN_VALUE, 1), 0, new Add("a"))).hasMessageContaining("pending writes");
     }
 
     @Test
     void oversizedResultKeepsOnlyItsOutcome() {
         String large = "x".repeat(StoredResult.MAX_VALUE_CHARS + 1);
         Op<TxnResult> rolledBack = _ -> TxnResult.failed(List.of(new TxnResult.Failure(3, large)));
-        Op<String> rejected =
-                _ -> {
-                    throw ApiException.notFound(large);
-                };
+        Op<String> rejected = _ -> {
+            throw ApiException.notFound(large);
+        };
         apply(id(1, 1), 0, _ -> large);
         apply(id(2, 1), 0, rolledBack, new TxnResultType());
         apply(id(3, 1), 0, rejected);
 
         assertThat(client("c1").bytes()).isEqualTo(3 * StoredResult.OVERHEAD_BYTES);
-        assertThatThrownBy(() -> apply(id(1, 1), 0, new Add("a")))
-                .hasMessageContaining("was applied");
+        assertThatThrownBy(() -> apply(id(1, 1), 0, new Add("a"))).hasMessageContaining("was applied");
         assertThat(((TxnResult) apply(id(2, 1), 0, rolledBack, new TxnResultType())).errors())
                 .hasSize(1);
         assertThatThrownBy(() -> apply(id(3, 1), 0, new Add("a")))
                 .isInstanceOfSatisfying(
-                        ApiException.class,
-                        e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.NOT_FOUND));
+                        ApiException.class, e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.NOT_FOUND));
     }
 
     @Test
     void fullTableRejectsWritesInsteadOfForgettingActiveClients() {
-        List<CachedResults.CompletedCommand> window =
-                LongStream.rangeClosed(1, RequestId.WINDOW)
-                        .mapToObj(number ->
-                                new CachedResults.CompletedCommand(
-                                        number, 0, StoredResult.of(true, ResultType.BOOLEAN)))
-                        .toList();
+        List<CachedResults.CompletedCommand> window = LongStream.rangeClosed(1, RequestId.WINDOW)
+                .mapToObj(number ->
+                        new CachedResults.CompletedCommand(number, 0, StoredResult.of(true, ResultType.BOOLEAN)))
+                .toList();
         int bytes = window.size() * StoredResult.OVERHEAD_BYTES;
         Tx fill = new Tx(state, state.index() + 1, time);
         for (int client = 0; client < DedupTable.MAX_LARGE_CLIENTS_BYTES / bytes; client++) {
@@ -174,16 +164,11 @@ class DedupTest {
         }
         state = after(fill);
 
-        assertThatThrownBy(
-                        () -> {
-                            for (int number = 1; number <= RequestId.WINDOW; number++) {
-                                apply(
-                                        new RequestId("another", number, 1),
-                                        0,
-                                        _ -> true,
-                                        ResultType.BOOLEAN);
-                            }
-                        })
+        assertThatThrownBy(() -> {
+                    for (int number = 1; number <= RequestId.WINDOW; number++) {
+                        apply(new RequestId("another", number, 1), 0, _ -> true, ResultType.BOOLEAN);
+                    }
+                })
                 .hasMessageContaining("try again later");
 
         assertThat(apply(new RequestId("c0", 1, 1), 0, _ -> false, ResultType.BOOLEAN))
@@ -201,13 +186,10 @@ class DedupTest {
                 apply(new RequestId("c" + client, number, 1), 0, _ -> value);
             }
         }
-        long total =
-                state.table(DedupTable.CLIENTS).rows().values().stream()
-                        .mapToLong(CachedResults::bytes)
-                        .sum();
-        assertThat(total)
-                .isLessThan(
-                        DedupTable.MAX_LARGE_CLIENTS_BYTES + 100L * DedupTable.SMALL_CLIENT_BYTES);
+        long total = state.table(DedupTable.CLIENTS).rows().values().stream()
+                .mapToLong(CachedResults::bytes)
+                .sum();
+        assertThat(total).isLessThan(DedupTable.MAX_LARGE_CLIENTS_BYTES + 100L * DedupTable.SMALL_CLIENT_BYTES);
         assertThatThrownBy(() -> apply(new RequestId("c0", 1, 1), 0, new Add("a")))
                 .as("the outcome is still known")
                 .hasMessageContaining("was applied");
@@ -245,13 +227,11 @@ class DedupTest {
         Op<String> op = new Add("a");
         assertThat(DedupOp.wrap(op, ResultType.STRING)).isSameAs(op);
         var wrapped = new ArrayList<Op<?>>();
-        WriteContext.as(
-                id(3, 1),
-                () -> {
-                    wrapped.add(DedupOp.wrap(op, ResultType.STRING));
-                    wrapped.add(DedupOp.wrap(op, ResultType.STRING));
-                    return WriteContext.id();
-                });
+        WriteContext.as(id(3, 1), () -> {
+            wrapped.add(DedupOp.wrap(op, ResultType.STRING));
+            wrapped.add(DedupOp.wrap(op, ResultType.STRING));
+            return WriteContext.id();
+        });
         assertThat(wrapped)
                 .containsExactly(
                         new DedupOp<>(id(3, 1), 0, op, ResultType.STRING),

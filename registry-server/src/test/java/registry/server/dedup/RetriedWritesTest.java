@@ -28,28 +28,27 @@ import registry.server.session.SessionEndpoint;
 import registry.server.txn.TxnEndpoint;
 
 /**
- * Tests a write and its retry, which have the same request ID. The two attempts may reach the
- * server in either order.
+ * Tests a write and its retry, which have the same request ID. The two attempts may reach the server in either order.
  */
 class RetriedWritesTest {
     private static final RequestId FIRST = new RequestId("client", 1, 1);
     private static final RequestId RETRY = FIRST.asRetry();
 
-    @TempDir private Path dataDir;
-    @AutoClose private TestServer test;
+    @TempDir
+    private Path dataDir;
+
+    @AutoClose
+    private TestServer test;
 
     @BeforeEach
     void start() {
-        test =
-                new TestServer(
-                        dataDir,
-                        AclConfig.enabledWith(DefaultPolicy.DENY)
-                                .withInitialManagement("root")
-                                .withTrustedMembers(true));
+        test = new TestServer(
+                dataDir,
+                AclConfig.enabledWith(DefaultPolicy.DENY)
+                        .withInitialManagement("root")
+                        .withTrustedMembers(true));
         await().ignoreExceptions()
-                .until(() ->
-                        asRoot(() ->
-                                test.register("{\"Node\": \"db\", \"Address\": \"10.0.0.5\"}")));
+                .until(() -> asRoot(() -> test.register("{\"Node\": \"db\", \"Address\": \"10.0.0.5\"}")));
     }
 
     private static <T> T asRoot(Supplier<T> call) {
@@ -57,14 +56,12 @@ class RetriedWritesTest {
     }
 
     /**
-     * Sends a request with the given request ID. Returns the response's status and body, or the
-     * error's kind and text if the request fails.
+     * Sends a request with the given request ID. Returns the response's status and body, or the error's kind and text
+     * if the request fails.
      */
-    private String send(RequestId id, String token, ServerRequest request)
-            throws InterruptedException {
+    private String send(RequestId id, String token, ServerRequest request) throws InterruptedException {
         try {
-            ApiResponse response =
-                    WriteContext.as(id, () -> test.server.call(request.withToken(token)));
+            ApiResponse response = WriteContext.as(id, () -> test.server.call(request.withToken(token)));
             return response.status() + " " + new String(response.body(), UTF_8);
         } catch (ApiException e) {
             return e.kind() + " " + e.text();
@@ -72,8 +69,7 @@ class RetriedWritesTest {
     }
 
     private static ServerRequest txn(String operations) {
-        return ServerRequest.of(TxnEndpoint.APPLY)
-                .withBody(("{\"Ops\": [" + operations + "]}").getBytes(UTF_8));
+        return ServerRequest.of(TxnEndpoint.APPLY).withBody(("{\"Ops\": [" + operations + "]}").getBytes(UTF_8));
     }
 
     private static String set(String key) {
@@ -81,30 +77,22 @@ class RetriedWritesTest {
     }
 
     private boolean exists(String key) throws InterruptedException {
-        return test.server.call(ServerRequest.of(KvEndpoint.GET, key).withToken("root")).status()
+        return test.server
+                        .call(ServerRequest.of(KvEndpoint.GET, key).withToken("root"))
+                        .status()
                 == 200;
     }
 
-    /**
-     * Creates a token without permissions and returns it as JSON. {@link #grantKeys} lets the token
-     * write all keys.
-     */
+    /** Creates a token without permissions and returns it as JSON. {@link #grantKeys} lets the token write all keys. */
     private String createToken() {
         return asRoot(() -> test.write("PUT /v1/acl/token", "", Map.of())).toString();
     }
 
     private void grantKeys(String token) {
-        asRoot(() ->
-                test.write(
-                        "PUT /v1/acl/policy",
-                        "",
-                        Map.of("Name", "keys", "Rules", "key_prefix \"\" { policy = \"write\" }")));
+        asRoot(() -> test.write(
+                "PUT /v1/acl/policy", "", Map.of("Name", "keys", "Rules", "key_prefix \"\" { policy = \"write\" }")));
         String accessor = Json.tree(token.getBytes(UTF_8)).path("AccessorID").asText();
-        asRoot(() ->
-                test.write(
-                        "PUT /v1/acl/token/",
-                        accessor,
-                        Map.of("Policies", List.of(Map.of("Name", "keys")))));
+        asRoot(() -> test.write("PUT /v1/acl/token/", accessor, Map.of("Policies", List.of(Map.of("Name", "keys")))));
     }
 
     private static String secret(String token) {
@@ -113,10 +101,7 @@ class RetriedWritesTest {
 
     @Test
     void retryOfCommittedTransactionReturnsTheSameResponse() throws Exception {
-        ServerRequest request =
-                txn(
-                        set("a")
-                                + """
+        ServerRequest request = txn(set("a") + """
                                 , {"KV": {"Verb": "get", "Key": "a"}},
                                 {"Node": {"Verb": "get", "Node": {"Node": "db"}}},
                                 {"Service": {"Verb": "set", "Node": "db", "Service": {"Service": "postgres"}}},
@@ -129,8 +114,7 @@ class RetriedWritesTest {
 
     @Test
     void retryOfRolledBackTransactionIsRolledBack() throws Exception {
-        ServerRequest request =
-                txn("{\"KV\": {\"Verb\": \"get\", \"Key\": \"needed\"}}, " + set("a"));
+        ServerRequest request = txn("{\"KV\": {\"Verb\": \"get\", \"Key\": \"needed\"}}, " + set("a"));
         String first = send(FIRST, "root", request);
         asRoot(() -> test.put("needed", "x"));
 
@@ -141,9 +125,8 @@ class RetriedWritesTest {
 
     @Test
     void writeThatTheStateMachineRejectedIsNotAppliedLater() throws Exception {
-        ServerRequest create =
-                ServerRequest.of(SessionEndpoint.CREATE)
-                        .withBody("{\"Node\": \"later\", \"NodeChecks\": []}".getBytes(UTF_8));
+        ServerRequest create = ServerRequest.of(SessionEndpoint.CREATE)
+                .withBody("{\"Node\": \"later\", \"NodeChecks\": []}".getBytes(UTF_8));
         String rejection = send(RETRY, "root", create);
         asRoot(() -> test.register("{\"Node\": \"later\", \"Address\": \"10.0.0.6\"}"));
 
@@ -154,8 +137,7 @@ class RetriedWritesTest {
     @Test
     void writeThatTheEndpointRejectedIsNotAppliedLater() throws Exception {
         String token = createToken();
-        ServerRequest put =
-                TestServer.request(new KvWrite(KvWrite.Verb.SET, "a", new byte[1], 0, 0, ""));
+        ServerRequest put = TestServer.request(new KvWrite(KvWrite.Verb.SET, "a", new byte[1], 0, 0, ""));
         String rejection = send(RETRY, secret(token), put);
         grantKeys(token);
 
@@ -190,20 +172,10 @@ class RetriedWritesTest {
 
     @Test
     void retryOfSessionRenewalReturnsTheSession() throws Exception {
-        String id =
-                asRoot(() ->
-                                test.write(
-                                        "PUT /v1/session/create",
-                                        "",
-                                        Map.of(
-                                                "Node",
-                                                "db",
-                                                "NodeChecks",
-                                                List.of(),
-                                                "TTL",
-                                                "60s")))
-                        .path("ID")
-                        .asText();
+        String id = asRoot(() -> test.write(
+                        "PUT /v1/session/create", "", Map.of("Node", "db", "NodeChecks", List.of(), "TTL", "60s")))
+                .path("ID")
+                .asText();
         ServerRequest renew = ServerRequest.of(SessionEndpoint.RENEW, id);
         String first = send(FIRST, "root", renew);
 
@@ -211,8 +183,6 @@ class RetriedWritesTest {
         assertThat(send(RETRY, "root", renew)).isEqualTo(first);
 
         asRoot(() -> test.session("destroy", id));
-        assertThat(send(RETRY, "root", renew))
-                .as("after the session has ended")
-                .contains("not found");
+        assertThat(send(RETRY, "root", renew)).as("after the session has ended").contains("not found");
     }
 }

@@ -13,9 +13,9 @@ import registry.api.KvWrite;
 import registry.api.json.Json;
 
 /**
- * A record of the KV writes that any server has applied, with their index, result and time.
- * Deletions are not recorded. Tests use the record to learn the outcome of a write whose response
- * was lost. This class also verifies that all servers apply the same writes.
+ * A record of the KV writes that any server has applied, with their index, result and time. Deletions are not recorded.
+ * Tests use the record to learn the outcome of a write whose response was lost. This class also verifies that all
+ * servers apply the same writes.
  */
 final class AppliedWrites {
     /**
@@ -38,28 +38,26 @@ final class AppliedWrites {
         if (!(result instanceof Boolean written)) {
             return;
         }
-        KvWrite write =
-                Json.read(Arrays.copyOfRange(command, HEADER_BYTES, command.length), Wrapped.class)
-                        .write();
+        KvWrite write = Json.read(Arrays.copyOfRange(command, HEADER_BYTES, command.length), Wrapped.class)
+                .write();
         byte[] value = write == null ? null : write.value();
         if (value == null) {
             return;
         }
         if (written) {
-            changes.computeIfAbsent(write.key(), first -> new ConcurrentSkipListSet<>()).add(index);
+            changes.computeIfAbsent(write.key(), first -> new ConcurrentSkipListSet<>())
+                    .add(index);
         }
         var applied = new Applied(index, written, now);
         Applied first = byValue.putIfAbsent(text(value), applied);
         String existing = byIndex.putIfAbsent(index, text(value));
         if (existing != null && !existing.equals(text(value))) {
-            violations.add(
-                    "index %d: one server applied write %s, but another applied %s"
-                            .formatted(index, existing, text(value)));
+            violations.add("index %d: one server applied write %s, but another applied %s"
+                    .formatted(index, existing, text(value)));
         }
         if (first != null && (first.index != index || first.written != written)) {
             violations.add(
-                    "write %s: one server applied it as %s, but another as %s"
-                            .formatted(text(value), first, applied));
+                    "write %s: one server applied it as %s, but another as %s".formatted(text(value), first, applied));
         }
     }
 
@@ -67,9 +65,7 @@ final class AppliedWrites {
         return new String(value, 0, Math.min(value.length, 40), StandardCharsets.UTF_8).strip();
     }
 
-    /**
-     * Returns the index of the last change to a key before {@code index}, or 0 if there is none.
-     */
+    /** Returns the index of the last change to a key before {@code index}, or 0 if there is none. */
     long lastChange(String key, long index) {
         NavigableSet<Long> indexes = changes.get(key);
         Long last = indexes == null ? null : indexes.lower(index);
@@ -77,10 +73,11 @@ final class AppliedWrites {
     }
 
     /**
-     * Returns the applied write that carried the given value, or null if no server has applied it.
-     * Each write in a test uses a unique value.
+     * Returns the applied write that carried the given value, or null if no server has applied it. Each write in a test
+     * uses a unique value.
      */
-    @Nullable Applied of(String value) {
+    @Nullable
+    Applied of(String value) {
         return byValue.get(value);
     }
 

@@ -11,10 +11,7 @@ import java.util.function.ToIntFunction;
 import registry.common.identity.MembershipView;
 import registry.server.StubMembership;
 
-/**
- * An in-process replacement for gossip that shares the state and metadata of each server with all
- * others.
- */
+/** An in-process replacement for gossip that shares the state and metadata of each server with all others. */
 final class FakeGossip {
     private record MemberEntry(MembershipView.State state, SortedMap<String, String> metadata) {}
 
@@ -23,10 +20,7 @@ final class FakeGossip {
 
     /** Sets the state that all members see for a server. */
     void setState(String server, MembershipView.State state) {
-        entries.compute(
-                server,
-                (name, last) ->
-                        new MemberEntry(state, last == null ? new TreeMap<>() : last.metadata));
+        entries.compute(server, (name, last) -> new MemberEntry(state, last == null ? new TreeMap<>() : last.metadata));
         notifyListeners();
     }
 
@@ -55,17 +49,15 @@ final class FakeGossip {
         @Override
         public List<Peer> all() {
             List<Peer> peers = new ArrayList<>();
-            entries.forEach((name, entry) ->
-                    peers.add(
-                            new Peer(
-                                    "id-" + name,
-                                    name,
-                                    "127.0.0.1",
-                                    true,
-                                    ports.applyAsInt(name),
-                                    entry.state,
-                                    new TreeMap<>(),
-                                    entry.metadata)));
+            entries.forEach((name, entry) -> peers.add(new Peer(
+                    "id-" + name,
+                    name,
+                    "127.0.0.1",
+                    true,
+                    ports.applyAsInt(name),
+                    entry.state,
+                    new TreeMap<>(),
+                    entry.metadata)));
             return peers;
         }
 
@@ -77,10 +69,7 @@ final class FakeGossip {
         void publish(SortedMap<String, String> metadata) {
             entries.compute(
                     self,
-                    (name, last) ->
-                            new MemberEntry(
-                                    last == null ? State.ALIVE : last.state,
-                                    new TreeMap<>(metadata)));
+                    (name, last) -> new MemberEntry(last == null ? State.ALIVE : last.state, new TreeMap<>(metadata)));
             notifyListeners();
         }
     }

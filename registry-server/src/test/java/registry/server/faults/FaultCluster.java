@@ -27,8 +27,7 @@ import registry.server.faults.FaultyNetwork.LinkCondition;
 final class FaultCluster implements AutoCloseable {
     private static final int ELECTION_TIMEOUT_MILLIS = 300;
 
-    private static final AutopilotConfig IMMEDIATE_PROMOTION =
-            AutopilotConfigs.withStabilization(Duration.ZERO);
+    private static final AutopilotConfig IMMEDIATE_PROMOTION = AutopilotConfigs.withStabilization(Duration.ZERO);
 
     private static final long SNAPSHOT_BYTES = 24 << 10;
 
@@ -47,10 +46,7 @@ final class FaultCluster implements AutoCloseable {
         }
     }
 
-    /**
-     * Starts all servers for the first time, and waits until there is a leader and all servers are
-     * voters.
-     */
+    /** Starts all servers for the first time, and waits until there is a leader and all servers are voters. */
     FaultCluster start() {
         nodes.forEach(Node::start);
         awaitHealthy(Duration.ofSeconds(30));
@@ -71,7 +67,8 @@ final class FaultCluster implements AutoCloseable {
         }
 
         /** Returns the currently running instance of this server, or null if the server is down. */
-        @Nullable ServerIncarnation incarnation() {
+        @Nullable
+        ServerIncarnation incarnation() {
             return incarnation;
         }
 
@@ -84,42 +81,37 @@ final class FaultCluster implements AutoCloseable {
             cleanup.join();
             try {
                 if (Files.exists(dir)) {
-                    ServerIncarnation.readBallot(
-                            dir, (term, vote) -> invariants.onRestart(name, term, vote));
+                    ServerIncarnation.readBallot(dir, (term, vote) -> invariants.onRestart(name, term, vote));
                 }
                 gossip.setState(name, State.ALIVE);
-                incarnation =
-                        new ServerIncarnation(
-                                dir,
-                                config(),
-                                gossip.viewOf(name, network::advertisedPort),
-                                applied,
-                                (raftId, port) -> network.up(name, port, raftId));
+                incarnation = new ServerIncarnation(
+                        dir,
+                        config(),
+                        gossip.viewOf(name, network::advertisedPort),
+                        applied,
+                        (raftId, port) -> network.up(name, port, raftId));
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
         }
 
         private ServerConfig config() {
-            return ServerConfig.of(
-                    dir,
-                    builder -> {
-                        builder.nodeName = name;
-                        builder.nodeId = "id-" + name;
-                        builder.rpcPort = network.advertisedPort(name);
-                        builder.options =
-                                ServerConfig.Options.of(options -> {
-                                    options.bootstrapExpect = nodes.size();
-                                    options.electionTimeoutMillis = ELECTION_TIMEOUT_MILLIS;
-                                    options.raftSnapshotBytes = SNAPSHOT_BYTES;
-                                    options.autopilot = IMMEDIATE_PROMOTION;
-                                });
-                    });
+            return ServerConfig.of(dir, builder -> {
+                builder.nodeName = name;
+                builder.nodeId = "id-" + name;
+                builder.rpcPort = network.advertisedPort(name);
+                builder.options = ServerConfig.Options.of(options -> {
+                    options.bootstrapExpect = nodes.size();
+                    options.electionTimeoutMillis = ELECTION_TIMEOUT_MILLIS;
+                    options.raftSnapshotBytes = SNAPSHOT_BYTES;
+                    options.autopilot = IMMEDIATE_PROMOTION;
+                });
+            });
         }
 
         /**
-         * Crashes the server, if it is running. Its disk keeps only the data that would survive a
-         * process crash, or a power failure if {@code powerCut} is true.
+         * Crashes the server, if it is running. Its disk keeps only the data that would survive a process crash, or a
+         * power failure if {@code powerCut} is true.
          */
         synchronized void kill(boolean powerCut) {
             ServerIncarnation dying = incarnation;
@@ -140,13 +132,12 @@ final class FaultCluster implements AutoCloseable {
             }
             dir = crashImage;
             gossip.setState(name, State.FAILED);
-            cleanup =
-                    CompletableFuture.runAsync(
-                            () -> {
-                                dying.close();
-                                delete(dying.dir);
-                            },
-                            task -> Thread.ofPlatform().name("cleanup " + name).start(task));
+            cleanup = CompletableFuture.runAsync(
+                    () -> {
+                        dying.close();
+                        delete(dying.dir);
+                    },
+                    task -> Thread.ofPlatform().name("cleanup " + name).start(task));
         }
 
         /** Crashes the server and deletes its disk, so that it restarts with a new Raft ID. */
@@ -187,10 +178,13 @@ final class FaultCluster implements AutoCloseable {
     /** Returns the number of snapshots that servers have installed from a leader. */
     int installedSnapshots() {
         return installedSnapshots.get()
-                + alive().stream().mapToInt(ServerIncarnation::installedSnapshots).sum();
+                + alive().stream()
+                        .mapToInt(ServerIncarnation::installedSnapshots)
+                        .sum();
     }
 
-    @Nullable Node leader() {
+    @Nullable
+    Node leader() {
         for (Node node : nodes) {
             ServerIncarnation incarnation = node.incarnation();
             if (incarnation != null && incarnation.isReadyLeader()) {
@@ -211,8 +205,8 @@ final class FaultCluster implements AutoCloseable {
     }
 
     /**
-     * Sets a key on the leader. Retries for up to 60 seconds if the write fails with an API error,
-     * for example because the leader has changed.
+     * Sets a key on the leader. Retries for up to 60 seconds if the write fails with an API error, for example because
+     * the leader has changed.
      */
     void put(String key, String value) {
         var write = new KvWrite(KvWrite.Verb.SET, key, value.getBytes(UTF_8), 0, 0, null);
@@ -229,8 +223,8 @@ final class FaultCluster implements AutoCloseable {
     }
 
     /**
-     * Returns whether there is a leader, every server is a running voter, and the Raft
-     * configuration has no other peers.
+     * Returns whether there is a leader, every server is a running voter, and the Raft configuration has no other
+     * peers.
      */
     boolean isHealthy() {
         Node leader = leader();

@@ -16,10 +16,7 @@ import org.awaitility.core.ConditionTimeoutException;
 import registry.server.fsm.Fsm;
 import registry.server.state.StateCodec;
 
-/**
- * One randomized test run, which injects faults into a cluster under load and checks its
- * invariants.
- */
+/** One randomized test run, which injects faults into a cluster under load and checks its invariants. */
 final class FaultRun {
     private static final int KEYS = 4;
     private static final int CLIENTS_PER_KEY = 4;
@@ -28,8 +25,8 @@ final class FaultRun {
     private FaultRun() {}
 
     /**
-     * Starts a cluster and injects faults for the given duration. Returns a description of each
-     * invariant violation, or an empty list if there were none.
+     * Starts a cluster and injects faults for the given duration. Returns a description of each invariant violation, or
+     * an empty list if there were none.
      */
     static List<String> run(Path base, int servers, long seed, Duration duration) {
         System.out.println("seed " + seed + ", " + servers + " servers");
@@ -53,8 +50,7 @@ final class FaultRun {
             try {
                 // Stop waiting if servers have applied different writes, because they can never
                 // converge.
-                await().until(() ->
-                        !cluster.applied.violations().isEmpty() || statesMatch(cluster));
+                await().until(() -> !cluster.applied.violations().isEmpty() || statesMatch(cluster));
             } catch (ConditionTimeoutException e) {
                 violations.add("servers did not converge to the same state: " + state(cluster));
             }
@@ -63,17 +59,15 @@ final class FaultRun {
             violations.addAll(cluster.applied.violations());
             for (ServerIncarnation incarnation : cluster.alive()) {
                 if (incarnation.store.exitCode() != 0) {
-                    violations.add(
-                            "a server halted with exit code " + incarnation.store.exitCode());
+                    violations.add("a server halted with exit code " + incarnation.store.exitCode());
                 }
             }
-            String summary =
-                    "acknowledged=%d reads=%d installed=%d faults=%s"
-                            .formatted(
-                                    registers.acknowledged(),
-                                    registers.reads(),
-                                    cluster.installedSnapshots(),
-                                    nemesis.counts());
+            String summary = "acknowledged=%d reads=%d installed=%d faults=%s"
+                    .formatted(
+                            registers.acknowledged(),
+                            registers.reads(),
+                            cluster.installedSnapshots(),
+                            nemesis.counts());
             System.out.println(summary);
             violations.stream().limit(20).forEach(System.out::println);
             return violations;
@@ -103,9 +97,7 @@ final class FaultRun {
                             + "="
                             + (incarnation == null
                                     ? "dead"
-                                    : incarnation.consensus.stats()
-                                            + " "
-                                            + incarnation.consensus.peers());
+                                    : incarnation.consensus.stats() + " " + incarnation.consensus.peers());
                 })
                 .collect(Collectors.joining("\n  ", "\n  ", ""));
     }

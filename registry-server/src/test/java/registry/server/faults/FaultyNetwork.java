@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class FaultyNetwork implements AutoCloseable {
     /**
-     * The faults on the link from one server to another. {@code lost}, {@code doubled} and {@code
-     * late} are the probabilities that a frame is dropped, duplicated and delayed, respectively.
+     * The faults on the link from one server to another. {@code lost}, {@code doubled} and {@code late} are the
+     * probabilities that a frame is dropped, duplicated and delayed, respectively.
      */
     record LinkCondition(boolean cut, double lost, double doubled, double late, int lateMillis) {
         static final LinkCondition HEALTHY = new LinkCondition(false, 0, 0, 0, 0);
@@ -48,9 +48,7 @@ final class FaultyNetwork implements AutoCloseable {
     private final Map<String, String> names = new ConcurrentHashMap<>();
     private final Map<String, Integer> ports = new ConcurrentHashMap<>();
 
-    /**
-     * The incarnation number of each server, used to drop frames from a server that has crashed.
-     */
+    /** The incarnation number of each server, used to drop frames from a server that has crashed. */
     private final Map<String, AtomicLong> incarnations = new ConcurrentHashMap<>();
 
     private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
@@ -68,8 +66,8 @@ final class FaultyNetwork implements AutoCloseable {
     }
 
     /**
-     * Returns the port that a server advertises. This is the port of the proxy that intercepts its
-     * incoming connections.
+     * Returns the port that a server advertises. This is the port of the proxy that intercepts its incoming
+     * connections.
      */
     int advertisedPort(String server) {
         return proxies.computeIfAbsent(server, ServerProxy::new).socket.getLocalPort();
@@ -141,9 +139,7 @@ final class FaultyNetwork implements AutoCloseable {
 
         private void identify(Socket caller) {
             try {
-                var in =
-                        new DataInputStream(
-                                new BufferedInputStream(caller.getInputStream(), 1 << 16));
+                var in = new DataInputStream(new BufferedInputStream(caller.getInputStream(), 1 << 16));
                 in.mark(HANDSHAKE_PREFIX_BYTES + 2 * 256);
                 in.skipNBytes(HANDSHAKE_PREFIX_BYTES);
                 in.skipNBytes(in.readUnsignedByte()); // Skip the cluster ID.
@@ -162,7 +158,8 @@ final class FaultyNetwork implements AutoCloseable {
         private void connect(Link link, Socket caller, InputStream fromCaller) {
             open.put(caller, link);
             Integer port = ports.get(link.to);
-            boolean cut = between(link.from, link.to).cut() || between(link.to, link.from).cut();
+            boolean cut = between(link.from, link.to).cut()
+                    || between(link.to, link.from).cut();
             if (port == null || cut) {
                 forget(caller);
                 return;
@@ -176,12 +173,7 @@ final class FaultyNetwork implements AutoCloseable {
                 called.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
                 Map<Long, Object> pendingRequests = new ConcurrentHashMap<>();
                 var forward = new Pipe(link, fromCaller, called, pendingRequests);
-                var backward =
-                        new Pipe(
-                                new Link(link.to, link.from),
-                                called.getInputStream(),
-                                caller,
-                                pendingRequests);
+                var backward = new Pipe(new Link(link.to, link.from), called.getInputStream(), caller, pendingRequests);
                 Thread.ofVirtual().name("pipe " + link).start(() -> run(backward, called, caller));
                 run(forward, caller, called);
             } catch (IOException e) {
@@ -216,8 +208,7 @@ final class FaultyNetwork implements AutoCloseable {
         private final Map<Long, Object> pendingRequests;
         private final long senderIncarnation;
 
-        Pipe(Link link, InputStream from, Socket to, Map<Long, Object> pendingRequests)
-                throws IOException {
+        Pipe(Link link, InputStream from, Socket to, Map<Long, Object> pendingRequests) throws IOException {
             this.link = link;
             this.in = new DataInputStream(new BufferedInputStream(from, 1 << 16));
             this.out = new DataOutputStream(to.getOutputStream());
@@ -261,9 +252,7 @@ final class FaultyNetwork implements AutoCloseable {
                 if (random.nextDouble() < condition.late()) {
                     int millis = 1 + random.nextInt(condition.lateMillis());
                     try {
-                        var _ =
-                                scheduler.schedule(
-                                        () -> writeLate(frame), millis, TimeUnit.MILLISECONDS);
+                        var _ = scheduler.schedule(() -> writeLate(frame), millis, TimeUnit.MILLISECONDS);
                     } catch (RejectedExecutionException closing) {
                         return;
                     }

@@ -66,10 +66,7 @@ final class Nemesis {
         LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(millis));
     }
 
-    /**
-     * Injects a fault. Returns false if the fault cannot be injected in the cluster's current
-     * state.
-     */
+    /** Injects a fault. Returns false if the fault cannot be injected in the cluster's current state. */
     boolean inject(Fault fault) {
         switch (fault) {
             case LOSSY_NETWORK -> makeNetworkLossy();
@@ -126,13 +123,12 @@ final class Nemesis {
     }
 
     private void makeNetworkLossy() {
-        cluster.setAllLinks(
-                new LinkCondition(
-                        false,
-                        random.nextDouble() * 0.3,
-                        random.nextDouble() * 0.2,
-                        random.nextDouble() * 0.5,
-                        1 + random.nextInt(200)));
+        cluster.setAllLinks(new LinkCondition(
+                false,
+                random.nextDouble() * 0.3,
+                random.nextDouble() * 0.2,
+                random.nextDouble() * 0.5,
+                1 + random.nextInt(200)));
     }
 
     private void partition() {
@@ -148,8 +144,8 @@ final class Nemesis {
     }
 
     /**
-     * Creates a one-way partition. Blocks either the incoming or the outgoing traffic of a random
-     * server, on one of its links or on all of them.
+     * Creates a one-way partition. Blocks either the incoming or the outgoing traffic of a random server, on one of its
+     * links or on all of them.
      */
     private void oneWay() {
         Node one = anyNode();
@@ -158,9 +154,7 @@ final class Nemesis {
         for (Node other : cluster.nodes) {
             if (other != one) {
                 cluster.network.setLink(
-                        cutIncoming ? other.name : one.name,
-                        cutIncoming ? one.name : other.name,
-                        LinkCondition.CUT);
+                        cutIncoming ? other.name : one.name, cutIncoming ? one.name : other.name, LinkCondition.CUT);
                 if (!all) {
                     return;
                 }
@@ -174,9 +168,8 @@ final class Nemesis {
     }
 
     /**
-     * Simulates a power failure on a server that has just granted a vote, if a {@code
-     * POWER_CUT_AT_A_VOTE} fault is pending. The server has already sent its vote response at this
-     * point.
+     * Simulates a power failure on a server that has just granted a vote, if a {@code POWER_CUT_AT_A_VOTE} fault is
+     * pending. The server has already sent its vote response at this point.
      */
     private void voted(String voter) {
         if (armed.compareAndSet(true, false)) {
@@ -201,9 +194,8 @@ final class Nemesis {
     }
 
     /**
-     * Forces a snapshot install by isolating a random server until the leader has truncated the log
-     * entries that the server needs. Returns false if the server is down or the entries are not
-     * truncated within four seconds.
+     * Forces a snapshot install by isolating a random server until the leader has truncated the log entries that the
+     * server needs. Returns false if the server is down or the entries are not truncated within four seconds.
      */
     private boolean forceSnapshotInstall() {
         Node node = anyNode();
@@ -229,8 +221,7 @@ final class Nemesis {
         ServerIncarnation leaderIncarnation = leader == null ? null : leader.incarnation();
         return leaderIncarnation != null
                 && leaderIncarnation != isolated
-                && stat(leaderIncarnation, "first_log_index")
-                        > stat(isolated, "last_log_index") + 1;
+                && stat(leaderIncarnation, "first_log_index") > stat(isolated, "last_log_index") + 1;
     }
 
     private static long stat(ServerIncarnation incarnation, String name) {
@@ -238,9 +229,8 @@ final class Nemesis {
     }
 
     /**
-     * Restarts a random server with a wiped disk. A wipe is safe only in a healthy cluster, so this
-     * method first heals all faults. Returns false without wiping if the cluster does not become
-     * healthy.
+     * Restarts a random server with a wiped disk. A wipe is safe only in a healthy cluster, so this method first heals
+     * all faults. Returns false without wiping if the cluster does not become healthy.
      */
     private boolean wipe() {
         if (!healAndAwaitHealthy()) {

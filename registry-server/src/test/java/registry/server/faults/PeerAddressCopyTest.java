@@ -12,19 +12,19 @@ import registry.server.raft.RaftStorage;
 import registry.server.storage.RowBackups;
 
 /**
- * Tests the record of whether a server has peers, which {@code RowBackups} keeps outside the
- * database. A server with a damaged database relies on this copy.
+ * Tests the record of whether a server has peers, which {@code RowBackups} keeps outside the database. A server with a
+ * damaged database relies on this copy.
  */
 class PeerAddressCopyTest {
-    @TempDir Path tmp;
+    @TempDir
+    Path tmp;
 
     @Test
     void missingCopyDoesNotMeanThatServerHasNoPeers() {
         try (var cluster = new FaultCluster(tmp, 1).start()) {
             Path dataDir = cluster.nodes.getFirst().incarnation().dir;
-            await().untilAsserted(() ->
-                    assertThat(RaftStorage.hasPeers(new RowBackups(dataDir).read()))
-                            .contains(false));
+            await().untilAsserted(() -> assertThat(RaftStorage.hasPeers(new RowBackups(dataDir).read()))
+                    .contains(false));
         }
         assertThat(RaftStorage.hasPeers(List.of())).isEmpty();
     }

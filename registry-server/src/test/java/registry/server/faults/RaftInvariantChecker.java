@@ -9,9 +9,8 @@ import org.jspecify.annotations.Nullable;
 import registry.server.raft.Wire;
 
 /**
- * A checker that verifies Raft's election invariants by inspecting intercepted messages. Each term
- * must have at most one leader. A server must vote at most once per term, and must remember its
- * vote after a crash.
+ * A checker that verifies Raft's election invariants by inspecting intercepted messages. Each term must have at most
+ * one leader. A server must vote at most once per term, and must remember its vote after a crash.
  */
 final class RaftInvariantChecker {
     /** A vote that a server has granted. */
@@ -23,18 +22,18 @@ final class RaftInvariantChecker {
     private volatile Consumer<String> onVote = voter -> {};
 
     /**
-     * Sets a listener that is called with the voter's name whenever a vote is granted, before the
-     * response reaches the candidate.
+     * Sets a listener that is called with the voter's name whenever a vote is granted, before the response reaches the
+     * candidate.
      */
     void onVote(Consumer<String> listener) {
         onVote = listener;
     }
 
     /**
-     * Inspects a request. Returns a value to pass to {@link #onResponse}, or null if the response
-     * is not of interest.
+     * Inspects a request. Returns a value to pass to {@link #onResponse}, or null if the response is not of interest.
      */
-    @Nullable Object onRequest(byte type, byte[] body) {
+    @Nullable
+    Object onRequest(byte type, byte[] body) {
         Wire.leadership(type, body).ifPresent(this::recordLeader);
         return Wire.candidacy(type, body).orElse(null);
     }
@@ -43,8 +42,7 @@ final class RaftInvariantChecker {
         String known = leaders.putIfAbsent(leadership.term(), leadership.leader());
         if (known != null && !known.equals(leadership.leader())) {
             violations.add(
-                    "term %d has two leaders: %s and %s"
-                            .formatted(leadership.term(), known, leadership.leader()));
+                    "term %d has two leaders: %s and %s".formatted(leadership.term(), known, leadership.leader()));
         }
     }
 
@@ -61,28 +59,21 @@ final class RaftInvariantChecker {
     }
 
     /**
-     * Records a violation if the term and vote on a restarting server's disk show that the server
-     * has lost the last vote that it granted.
+     * Records a violation if the term and vote on a restarting server's disk show that the server has lost the last
+     * vote that it granted.
      */
     void onRestart(String server, long term, String votedFor) {
         Vote granted = votes.get(server);
         if (granted == null) {
             return;
         }
-        boolean persisted =
-                term > granted.term()
-                        || (term == granted.term() && votedFor.equals(granted.candidate()));
+        boolean persisted = term > granted.term() || (term == granted.term() && votedFor.equals(granted.candidate()));
         if (!persisted) {
-            violations.add(
-                    "%s lost %s: its disk has term %d, vote %s"
-                            .formatted(server, granted, term, votedFor));
+            violations.add("%s lost %s: its disk has term %d, vote %s".formatted(server, granted, term, votedFor));
         }
     }
 
-    /**
-     * Discards the recorded vote of a server whose disk was wiped, because the server rejoins with
-     * a new Raft ID.
-     */
+    /** Discards the recorded vote of a server whose disk was wiped, because the server rejoins with a new Raft ID. */
     void onWipe(String server) {
         votes.remove(server);
     }

@@ -27,7 +27,6 @@ record ReadResult(long modified, String value) {
         }
         JsonNode pair = Json.tree(reply.body()).path(0);
         return new ReadResult(
-                pair.path("ModifyIndex").asLong(),
-                new String(pair.path("Value").binaryValue(), UTF_8).strip());
+                pair.path("ModifyIndex").asLong(), new String(pair.path("Value").binaryValue(), UTF_8).strip());
     }
 }

@@ -23,13 +23,12 @@ import registry.api.KvWrite;
 import registry.rpc.Consistency;
 
 /**
- * A workload whose clients write, compare-and-swap and read a few keys through arbitrary servers.
- * Each value is written only once. All operations on a key must be linearizable in log order,
- * acknowledged writes must be applied, and rejected writes must not be applied.
+ * A workload whose clients write, compare-and-swap and read a few keys through arbitrary servers. Each value is written
+ * only once. All operations on a key must be linearizable in log order, acknowledged writes must be applied, and
+ * rejected writes must not be applied.
  *
- * <p>Followers also serve reads, after a ReadIndex request. Such a read must not miss any earlier
- * operation, but it can be ahead of a later read on the leader; see {@link
- * registry.server.raft.Consensus#readIndex}.
+ * <p>Followers also serve reads, after a ReadIndex request. Such a read must not miss any earlier operation, but it can
+ * be ahead of a later read on the leader; see {@link registry.server.raft.Consensus#readIndex}.
  */
 final class Registers implements AutoCloseable {
     private static final int PADDING_BYTES = 200;
@@ -57,9 +56,8 @@ final class Registers implements AutoCloseable {
     /**
      * An operation with its position in the log order.
      *
-     * @param state the operation's position. A successful write at Raft index {@code i} has
-     *     position {@code 2 * i}. A read or a failed compare-and-swap that observed this write has
-     *     position {@code 2 * i + 1}.
+     * @param state the operation's position. A successful write at Raft index {@code i} has position {@code 2 * i}. A
+     *     read or a failed compare-and-swap that observed this write has position {@code 2 * i + 1}.
      */
     private record Step(Call call, long returned, long state) {
         /** Returns whether the leader had applied this state when the operation returned. */
@@ -113,14 +111,12 @@ final class Registers implements AutoCloseable {
         @Override
         public void run() {
             while (!closed) {
-                boolean succeeded =
-                        switch (random.nextInt(4)) {
-                            case 0 -> write(false);
-                            case 1 -> write(true);
-                            default -> read();
-                        };
-                LockSupport.parkNanos(
-                        succeeded ? random.nextLong(MAX_THINK_TIME_NANOS) : RETRY_DELAY_NANOS);
+                boolean succeeded = switch (random.nextInt(4)) {
+                    case 0 -> write(false);
+                    case 1 -> write(true);
+                    default -> read();
+                };
+                LockSupport.parkNanos(succeeded ? random.nextLong(MAX_THINK_TIME_NANOS) : RETRY_DELAY_NANOS);
             }
         }
 
@@ -145,12 +141,7 @@ final class Registers implements AutoCloseable {
                     return false;
                 }
                 boolean isLeader = wasLeader || server.isReadyLeader();
-                record(
-                        isLeader ? Type.LEADER_READ : Type.FOLLOWER_READ,
-                        result.value(),
-                        ANY,
-                        called,
-                        returned);
+                record(isLeader ? Type.LEADER_READ : Type.FOLLOWER_READ, result.value(), ANY, called, returned);
                 reads.incrementAndGet();
                 seen = result;
                 return true;
@@ -173,13 +164,10 @@ final class Registers implements AutoCloseable {
                 return false;
             }
             String value = "v" + values.incrementAndGet();
-            byte[] bytes =
-                    (value + " ".repeat(PADDING_BYTES + random.nextInt(PADDING_BYTES)))
-                            .getBytes(UTF_8);
-            KvWrite write =
-                    swap
-                            ? new KvWrite(KvWrite.Verb.CAS, key, bytes, 0, seen.modified(), null)
-                            : new KvWrite(KvWrite.Verb.SET, key, bytes, 0, 0, null);
+            byte[] bytes = (value + " ".repeat(PADDING_BYTES + random.nextInt(PADDING_BYTES))).getBytes(UTF_8);
+            KvWrite write = swap
+                    ? new KvWrite(KvWrite.Verb.CAS, key, bytes, 0, seen.modified(), null)
+                    : new KvWrite(KvWrite.Verb.SET, key, bytes, 0, 0, null);
             long expected = swap ? seen.modified() : ANY;
             long called = System.nanoTime();
             try {
@@ -224,24 +212,19 @@ final class Registers implements AutoCloseable {
         }
     }
 
-    /**
-     * Returns the violations in the history. Call this after {@link #close}, once all servers have
-     * caught up.
-     */
+    /** Returns the violations in the history. Call this after {@link #close}, once all servers have caught up. */
     List<String> verify() {
         acknowledged.forEach((value, done) -> {
             AppliedWrites.Applied applied = cluster.applied.of(value);
             if (applied == null || applied.written() != done) {
-                violations.add(
-                        "write %s was acknowledged with result %s, but was applied as %s"
-                                .formatted(value, done, applied));
+                violations.add("write %s was acknowledged with result %s, but was applied as %s"
+                        .formatted(value, done, applied));
             }
         });
         for (String value : rejected) {
             if (cluster.applied.of(value) != null) {
                 violations.add(
-                        "write %s was rejected, but was applied as %s"
-                                .formatted(value, cluster.applied.of(value)));
+                        "write %s was rejected, but was applied as %s".formatted(value, cluster.applied.of(value)));
             }
         }
         histories.forEach(this::checkLinearizable);
@@ -249,12 +232,13 @@ final class Registers implements AutoCloseable {
     }
 
     /**
-     * Checks that one key's history is linearizable. The log already determines the order of the
-     * writes, so only the real-time order needs to be checked. If operation A returned before
-     * operation B started, B must not precede A in the log order.
+     * Checks that one key's history is linearizable. The log already determines the order of the writes, so only the
+     * real-time order needs to be checked. If operation A returned before operation B started, B must not precede A in
+     * the log order.
      */
     private void checkLinearizable(String key, List<Call> calls) {
-        List<Step> steps = calls.stream().flatMap(call -> step(key, call).stream()).toList();
+        List<Step> steps =
+                calls.stream().flatMap(call -> step(key, call).stream()).toList();
         checkOrder(key, steps.stream().filter(Step::isAppliedOnLeader), steps.stream());
         checkOrder(
                 key,
@@ -263,26 +247,26 @@ final class Registers implements AutoCloseable {
     }
 
     private void checkOrder(String key, Stream<Step> earlier, Stream<Step> later) {
-        var pending =
-                new ArrayDeque<>(earlier.sorted(Comparator.comparingLong(Step::returned)).toList());
+        var pending = new ArrayDeque<>(
+                earlier.sorted(Comparator.comparingLong(Step::returned)).toList());
         Step newest = null;
-        for (Step step : later.sorted(Comparator.comparingLong(s -> s.call().called())).toList()) {
-            while (!pending.isEmpty() && pending.getFirst().returned() < step.call().called()) {
+        for (Step step :
+                later.sorted(Comparator.comparingLong(s -> s.call().called())).toList()) {
+            while (!pending.isEmpty()
+                    && pending.getFirst().returned() < step.call().called()) {
                 Step ended = pending.removeFirst();
                 newest = newest == null || ended.state() > newest.state() ? ended : newest;
             }
             if (newest != null && newest.state() > step.state()) {
                 violations.add(
-                        "%s: %s started after %s returned, but has an earlier state"
-                                .formatted(key, step, newest));
+                        "%s: %s started after %s returned, but has an earlier state".formatted(key, step, newest));
             }
         }
     }
 
     /**
-     * Returns an operation together with its position in the log order, or empty if it is a write
-     * that was never applied. Records a violation if the operation's result contradicts the applied
-     * writes.
+     * Returns an operation together with its position in the log order, or empty if it is a write that was never
+     * applied. Records a violation if the operation's result contradicts the applied writes.
      */
     private Optional<Step> step(String key, Call call) {
         AppliedWrites.Applied applied = cluster.applied.of(call.value());
@@ -298,14 +282,11 @@ final class Registers implements AutoCloseable {
         }
         long before = cluster.applied.lastChange(key, applied.index());
         if (call.expected() != ANY && applied.written() != (before == call.expected())) {
-            violations.add(
-                    "%s: wrong result for %s at ModifyIndex %d: %s"
-                            .formatted(key, call, before, applied));
+            violations.add("%s: wrong result for %s at ModifyIndex %d: %s".formatted(key, call, before, applied));
         }
-        return Optional.of(
-                new Step(
-                        call,
-                        call.returned() == 0 ? applied.nanos() : call.returned(),
-                        applied.written() ? 2 * applied.index() : 2 * before + 1));
+        return Optional.of(new Step(
+                call,
+                call.returned() == 0 ? applied.nanos() : call.returned(),
+                applied.written() ? 2 * applied.index() : 2 * before + 1));
     }
 }

@@ -36,8 +36,8 @@ import registry.server.storage.NodeStore;
 import registry.server.storage.TornStore;
 
 /**
- * One run of a server, from its start until it crashes or is closed. It has the same wiring as
- * {@code Server} but serves only KV requests, and it uses a {@link TornStore} to simulate crashes.
+ * One run of a server, from its start until it crashes or is closed. It has the same wiring as {@code Server} but
+ * serves only KV requests, and it uses a {@link TornStore} to simulate crashes.
  */
 final class ServerIncarnation implements AutoCloseable {
     final Path dir;
@@ -60,11 +60,7 @@ final class ServerIncarnation implements AutoCloseable {
      * @param log receives every KV write that is applied
      */
     ServerIncarnation(
-            Path dir,
-            ServerConfig config,
-            FakeGossip.View members,
-            AppliedWrites log,
-            ObjIntConsumer<String> listening)
+            Path dir, ServerConfig config, FakeGossip.View members, AppliedWrites log, ObjIntConsumer<String> listening)
             throws IOException {
         this.dir = dir;
         this.address = config.address() + ":" + config.rpcPort();
@@ -73,30 +69,21 @@ final class ServerIncarnation implements AutoCloseable {
         this.state = new StateStore(new StateWatches(BlockingQueries::wake));
         var responseCache = BlockingQueries.newCache();
         this.leader = new LeaderLoop(Clock.SYSTEM);
-        var fsm =
-                new Fsm(
-                        state,
-                        Clock.SYSTEM,
-                        leader::wake,
-                        responseCache::clear,
-                        line -> store.stop(4),
-                        HeapMonitor.ofProcess());
+        var fsm = new Fsm(
+                state,
+                Clock.SYSTEM,
+                leader::wake,
+                responseCache::clear,
+                line -> store.stop(4),
+                HeapMonitor.ofProcess());
         this.transport = new Transport(storage::clusterId, null);
         InetSocketAddress at = transport.listen(new InetSocketAddress("127.0.0.1", 0));
         listening.accept(storage.raftId(), at.getPort());
-        this.consensus =
-                new ClusterConsensus(
-                        storage,
-                        config,
-                        new Observed(fsm, log),
-                        transport,
-                        members,
-                        members::publish,
-                        new RaftListener() {});
+        this.consensus = new ClusterConsensus(
+                storage, config, new Observed(fsm, log), transport, members, members::publish, new RaftListener() {});
         this.proposer = new LogProposer(consensus, fsm, Clock.SYSTEM);
         var kv = new KvEndpoint(proposer, false);
-        this.blockingReads =
-                new BlockingQueries(state, consensus, kv::get, responseCache, new OpenAccess());
+        this.blockingReads = new BlockingQueries(state, consensus, kv::get, responseCache, new OpenAccess());
         leader.start(fsm::leadingTerm, List.of(), blockingReads::leadershipLost);
     }
 
@@ -122,8 +109,8 @@ final class ServerIncarnation implements AutoCloseable {
     }
 
     /**
-     * Returns whether this server is a voter according to its own copy of the Raft configuration.
-     * The server is identified by its address.
+     * Returns whether this server is a voter according to its own copy of the Raft configuration. The server is
+     * identified by its address.
      */
     boolean isVoter() {
         return consensus.peers().stream()
@@ -135,8 +122,8 @@ final class ServerIncarnation implements AutoCloseable {
     }
 
     /**
-     * Returns the number of snapshots that this server has installed from a leader. Snapshots
-     * loaded into an empty state, such as at startup, are not counted.
+     * Returns the number of snapshots that this server has installed from a leader. Snapshots loaded into an empty
+     * state, such as at startup, are not counted.
      */
     int installedSnapshots() {
         return loads.get();

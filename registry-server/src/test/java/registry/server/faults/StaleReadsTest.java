@@ -26,10 +26,11 @@ import registry.server.kv.KvEndpoint;
 @Execution(ExecutionMode.CONCURRENT)
 class StaleReadsTest {
     private static final ServerRequest READ =
-            ServerRequest.of(KvEndpoint.GET, "key", Map.of("raw", List.of("")))
-                    .with(Consistency.STALE);
+            ServerRequest.of(KvEndpoint.GET, "key", Map.of("raw", List.of(""))).with(Consistency.STALE);
 
-    @TempDir Path tmp;
+    @TempDir
+    Path tmp;
+
     private FaultCluster cluster;
 
     @BeforeEach
@@ -61,8 +62,12 @@ class StaleReadsTest {
     void serverRestartedWithoutQuorumRejectsStaleReadsUntilItHasCaughtUp() {
         Node restarted = cluster.nodes.getFirst();
         cluster.put("large enough for a snapshot", "x".repeat(50_000));
-        await().until(() ->
-                !restarted.incarnation().consensus.stats().get("last_snapshot_index").equals("0"));
+        await().until(() -> !restarted
+                .incarnation()
+                .consensus
+                .stats()
+                .get("last_snapshot_index")
+                .equals("0"));
         cluster.put("key", "new");
         cluster.nodes.forEach(node -> node.kill(false));
 

@@ -1,5 +1,2 @@
-/**
- * Fault injection tests that run a cluster in one process with a simulated faulty network and
- * disks.
- */
+/** Fault injection tests that run a cluster in one process with a simulated faulty network and disks. */
 package registry.server.faults;

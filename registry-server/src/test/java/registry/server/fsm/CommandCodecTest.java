@@ -49,12 +49,7 @@ class CommandCodecTest {
     void roundTripsDedupEnvelope() {
         for (String client : new String[] {"", "é\uD83D\uDE00", "c".repeat(200)}) {
             var id = new RequestId(client, Long.MAX_VALUE, -1);
-            Op<?> op =
-                    new DedupOp<>(
-                            id,
-                            3,
-                            write(KvWrite.Verb.CAS, new byte[] {-1, 0}, "s"),
-                            ResultType.BOOLEAN);
+            Op<?> op = new DedupOp<>(id, 3, write(KvWrite.Verb.CAS, new byte[] {-1, 0}, "s"), ResultType.BOOLEAN);
             byte[] command = CommandCodec.encode(op, 7, 0);
             assertRoundTrip(op, command);
             assertThat(CommandCodec.time(command)).isEqualTo(7);
@@ -66,17 +61,14 @@ class CommandCodecTest {
         }
         Op<Boolean> write = write(KvWrite.Verb.SET, null, null);
         byte[] unknown =
-                CommandCodec.encode(
-                        new DedupOp<>(new RequestId("c", 1, 1), 0, write, ResultType.BOOLEAN),
-                        0,
-                        0);
+                CommandCodec.encode(new DedupOp<>(new RequestId("c", 1, 1), 0, write, ResultType.BOOLEAN), 0, 0);
         unknown[18 + 1 + 1 + 20] = 77;
         assertThat(CommandCodec.unreadable(unknown)).hasValue("unknown command type 77");
     }
 
     /**
-     * {@code RetryFence} proposes {@code RejectOp} without checking the cluster's feature level, so
-     * every server must be able to read it.
+     * {@code RetryFence} proposes {@code RejectOp} without checking the cluster's feature level, so every server must
+     * be able to read it.
      */
     @Test
     void rejectOpNeedsOnlyBaseFeatureLevel() {
@@ -85,8 +77,7 @@ class CommandCodecTest {
                 .extracting(CommandType::featureLevel)
                 .containsExactly(FeatureLevels.BASE);
         assertThat(FeatureLevels.declaredBy(RejectOp.class))
-                .as(
-                        "level of RejectOp's fields; map a newer error kind to a base kind before logging it")
+                .as("level of RejectOp's fields; map a newer error kind to a base kind before logging it")
                 .isEqualTo(FeatureLevels.BASE);
         assertThat(RejectOp.of(ApiException.badRequest("invalid")).featureLevelIn(State.empty()))
                 .isEqualTo(FeatureLevels.BASE);

@@ -52,9 +52,7 @@ class FsmTest {
         byte[] command = CommandCodec.encode(set("a"), 0, 0);
         command[0] = 2;
         assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
-        assertThat(halted)
-                .containsExactly(
-                        "command 7 cannot be read: unsupported format version 2, expected 1");
+        assertThat(halted).containsExactly("command 7 cannot be read: unsupported format version 2, expected 1");
     }
 
     @Test
@@ -72,14 +70,13 @@ class FsmTest {
         var indexes = new ArrayList<Long>();
         for (int used : List.of(64, 80)) {
             Fsm full = fsm(used);
-            full.load(
-                    new ByteArrayInputStream(saved.toByteArray()) {
-                        @Override
-                        public synchronized int read(byte[] into, int from, int length) {
-                            indexes.add(store.current().index());
-                            return super.read(into, from, length);
-                        }
-                    });
+            full.load(new ByteArrayInputStream(saved.toByteArray()) {
+                @Override
+                public synchronized int read(byte[] into, int from, int length) {
+                    indexes.add(store.current().index());
+                    return super.read(into, from, length);
+                }
+            });
             assertThat(store.current().index()).isEqualTo(1);
         }
         assertThat(indexes).startsWith(1L).endsWith(0L);
@@ -87,13 +84,7 @@ class FsmTest {
 
     /** Creates a state machine whose heap has 160 bytes, of which {@code used} are in use. */
     private Fsm fsm(int used) {
-        var heap =
-                new HeapMonitor(
-                        160,
-                        () -> used,
-                        () -> new HeapMonitor.OldGenUsage(used, used),
-                        () -> {},
-                        clock);
+        var heap = new HeapMonitor(160, () -> used, () -> new HeapMonitor.OldGenUsage(used, used), () -> {}, clock);
         return new Fsm(store, clock, () -> {}, () -> {}, halted::add, heap);
     }
 
@@ -107,23 +98,21 @@ class FsmTest {
 
     @Test
     void rejectedCommandReturnsErrorAndAdvancesIndex() {
-        var bare =
-                new CatalogRegistration(
-                        "",
-                        "",
-                        "n",
-                        "a",
-                        null,
-                        new TreeMap<>(),
-                        null,
-                        null,
-                        List.of(
-                                registry.api.HealthCheck.of(check -> {
-                                    check.checkId = "c";
-                                    check.name = "c";
-                                    check.serviceId = "nope";
-                                })),
-                        false);
+        var bare = new CatalogRegistration(
+                "",
+                "",
+                "n",
+                "a",
+                null,
+                new TreeMap<>(),
+                null,
+                null,
+                List.of(registry.api.HealthCheck.of(check -> {
+                    check.checkId = "c";
+                    check.name = "c";
+                    check.serviceId = "nope";
+                })),
+                false);
         Object result = fsm.apply(3, CommandCodec.encode(new CatalogOp.Register(bare), 5, 0));
         assertThat(result).isInstanceOf(ApiException.class);
         assertThat(store.current().index()).isEqualTo(3);
@@ -137,15 +126,11 @@ class FsmTest {
         command[command.length - 1] = 'x'; // Overwrite the closing brace of the JSON.
         assertThat(fsm.apply(1, command))
                 .isInstanceOfSatisfying(
-                        ApiException.class,
-                        e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.INTERNAL));
+                        ApiException.class, e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.INTERNAL));
         assertThat(halted).isEmpty();
     }
 
-    /**
-     * A server that is catching up on thousands of commands must not wake blocking queries after
-     * each command.
-     */
+    /** A server that is catching up on thousands of commands must not wake blocking queries after each command. */
     @Test
     void wakesWaitersOncePerBatch() {
         var waiter = new Semaphore(0);
@@ -256,13 +241,10 @@ class FsmTest {
         byte[] good = out.toByteArray();
         byte[] newer = good.clone();
         newer[7] = 9;
-        assertThatThrownBy(() -> fsm.load(new ByteArrayInputStream(newer)))
-                .isInstanceOf(IllegalStateException.class);
-        assertThat(halted)
-                .containsExactly(FeatureLevels.tooOldMessage(9, Features.SUPPORTED_LEVEL));
+        assertThatThrownBy(() -> fsm.load(new ByteArrayInputStream(newer))).isInstanceOf(IllegalStateException.class);
+        assertThat(halted).containsExactly(FeatureLevels.tooOldMessage(9, Features.SUPPORTED_LEVEL));
         byte[] cut = java.util.Arrays.copyOf(good, good.length - 3);
-        assertThatThrownBy(() -> fsm.load(new ByteArrayInputStream(cut)))
-                .isInstanceOf(IOException.class);
+        assertThatThrownBy(() -> fsm.load(new ByteArrayInputStream(cut))).isInstanceOf(IOException.class);
         assertThatThrownBy(() -> fsm.load(new ByteArrayInputStream(new byte[] {1, 2, 3, 4})))
                 .isInstanceOf(IOException.class);
         assertThat(store.current().index()).isEqualTo(1);
@@ -270,8 +252,7 @@ class FsmTest {
 
     @Test
     void unknownFieldStopsTheServerWithoutApplyingTheCommand() {
-        byte[] command =
-                withReplacement(CommandCodec.encode(set("a"), 0, 0), "\"Flags\"", "\"Later\"");
+        byte[] command = withReplacement(CommandCodec.encode(set("a"), 0, 0), "\"Flags\"", "\"Later\"");
         assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
         assertThat(halted).containsExactly("command 7 cannot be read: unknown field \"Later\"");
         assertThat(store.current().index()).isZero();
@@ -281,8 +262,7 @@ class FsmTest {
     void unknownEnumConstantStopsTheServer() {
         byte[] command = withReplacement(CommandCodec.encode(set("a"), 0, 0), "SET", "ADD");
         assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
-        assertThat(halted)
-                .containsExactly("command 7 cannot be read: unknown enum constant \"ADD\"");
+        assertThat(halted).containsExactly("command 7 cannot be read: unknown enum constant \"ADD\"");
     }
 
     private static byte[] withReplacement(byte[] command, String text, String replacement) {
@@ -292,11 +272,10 @@ class FsmTest {
     @Test
     void writeToUndeclaredTableFails() {
         TableDef<String> table = TableDef.of("forgotten", String.class, row -> row, List.of());
-        Op<Boolean> write =
-                tx -> {
-                    tx.put(table, "row");
-                    return true;
-                };
+        Op<Boolean> write = tx -> {
+            tx.put(table, "row");
+            return true;
+        };
         assertThatThrownBy(() -> Fsm.after(State.empty(), 1, 0, write))
                 .hasMessageContaining("table \"forgotten\" is not declared");
     }
@@ -309,10 +288,7 @@ class FsmTest {
         byte[] command = CommandCodec.encode(set("a"), 0, 0);
 
         assertThatThrownBy(() -> fsm.apply(7, command)).isInstanceOf(IllegalStateException.class);
-        assertThat(halted)
-                .singleElement()
-                .asString()
-                .contains("command 7 cannot be applied", "needs feature level 1");
+        assertThat(halted).singleElement().asString().contains("command 7 cannot be applied", "needs feature level 1");
         assertThat(store.current().index()).isZero();
     }
 }

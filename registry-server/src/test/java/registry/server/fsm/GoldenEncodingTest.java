@@ -46,12 +46,12 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * Pins the encoding of every command and every table row. The names of record components and enum
- * constants are part of the Raft log and snapshot formats.
+ * Pins the encoding of every command and every table row. The names of record components and enum constants are part of
+ * the Raft log and snapshot formats.
  *
- * <p>Each feature level has a golden file with the encodings that it adds. Never change the file of
- * a released level: running servers and existing data directories depend on it. To rename a
- * component, keep its encoded name with {@code @JsonProperty}.
+ * <p>Each feature level has a golden file with the encodings that it adds. Never change the file of a released level:
+ * running servers and existing data directories depend on it. To rename a component, keep its encoded name with
+ * {@code @JsonProperty}.
  */
 class GoldenEncodingTest {
     /** A command or a table, with its name in the golden files. */
@@ -118,14 +118,10 @@ class GoldenEncodingTest {
     @Test
     void everyFeatureReportsTheHighestLevelThatItDeclares() {
         for (Feature feature : Features.ALL) {
-            int highest =
-                    encodedTypes(feature)
-                            .mapToInt(encoded ->
-                                    Math.max(
-                                            encoded.featureLevel(),
-                                            FeatureLevels.declaredBy(encoded.type())))
-                            .max()
-                            .orElse(FeatureLevels.BASE);
+            int highest = encodedTypes(feature)
+                    .mapToInt(encoded -> Math.max(encoded.featureLevel(), FeatureLevels.declaredBy(encoded.type())))
+                    .max()
+                    .orElse(FeatureLevels.BASE);
             assertThat(feature.featureLevel()).as(feature.getClass().getName()).isEqualTo(highest);
         }
     }
@@ -143,11 +139,7 @@ class GoldenEncodingTest {
         String body = hex("{\"ID\":\"s\"}");
 
         assertThat(CommandCodec.encode(op, 2, 3)).isEqualTo(bytes("0106" + times + body));
-        assertThat(
-                        CommandCodec.encode(
-                                new DedupOp<>(new RequestId("c", 5, 4), 7, op, ResultType.BOOLEAN),
-                                2,
-                                3))
+        assertThat(CommandCodec.encode(new DedupOp<>(new RequestId("c", 5, 4), 7, op, ResultType.BOOLEAN), 2, 3))
                 .isEqualTo(bytes("0114" + times + request + "06" + body));
     }
 
@@ -158,8 +150,7 @@ class GoldenEncodingTest {
         String times = "0000000000000002" + "0000000000000003";
         String lookups = "[{\"Table\":\"sessions\",\"Index\":-1,\"Key\":\"s\",\"Owners\":[\"n\"]}]";
         String wrapped = "0106" + times + hex("{\"ID\":\"s\"}");
-        byte[] command =
-                bytes("0115" + times + "%08x".formatted(lookups.length()) + hex(lookups) + wrapped);
+        byte[] command = bytes("0115" + times + "%08x".formatted(lookups.length()) + hex(lookups) + wrapped);
 
         assertThat(CommandCodec.encode(guarded, 2, 3)).isEqualTo(command);
         assertThat(CommandCodec.op(command)).isEqualTo(guarded);
@@ -182,25 +173,17 @@ class GoldenEncodingTest {
         String tables = "00000001" + "0009" + hex("acl-nodes");
         String rows = "00000001" + "00000019" + hex("{\"Node\":\"n\",\"Digest\":\"d\"}");
         String indexes = "00000001" + "00000001" + hex("i") + "0000000000000002";
-        assertThat(snapshot.toByteArray())
-                .isEqualTo(bytes(header + baseIndexTime + tables + rows + indexes));
+        assertThat(snapshot.toByteArray()).isEqualTo(bytes(header + baseIndexTime + tables + rows + indexes));
     }
 
     private static Stream<Encoded> encodedTypes(Feature feature) {
         return Stream.concat(
                 feature.commands().stream()
-                        .map(command ->
-                                new Encoded(
-                                        "command/%03d".formatted(command.code()),
-                                        command.opClass(),
-                                        command.featureLevel())),
+                        .map(command -> new Encoded(
+                                "command/%03d".formatted(command.code()), command.opClass(), command.featureLevel())),
                 feature.tables().stream()
                         .map(TableSpec::table)
-                        .map(table ->
-                                new Encoded(
-                                        "table/" + table.name(),
-                                        table.type(),
-                                        table.featureLevel())));
+                        .map(table -> new Encoded("table/" + table.name(), table.type(), table.featureLevel())));
     }
 
     private static List<Encoded> encodedTypes() {
@@ -236,8 +219,8 @@ class GoldenEncodingTest {
     }
 
     /**
-     * Returns the JSON objects within a sample that represent Java records. Empty objects, maps and
-     * free-form JSON are excluded.
+     * Returns the JSON objects within a sample that represent Java records. Empty objects, maps and free-form JSON are
+     * excluded.
      */
     private static List<ObjectNode> records(JsonNode json) {
         List<ObjectNode> records = new ArrayList<>();
@@ -260,7 +243,9 @@ class GoldenEncodingTest {
 
     private static List<String> goldenLines(int level) throws IOException {
         try (InputStream in = GoldenEncodingTest.class.getResourceAsStream(fileName(level))) {
-            return in == null ? List.of() : new String(in.readAllBytes(), UTF_8).lines().toList();
+            return in == null
+                    ? List.of()
+                    : new String(in.readAllBytes(), UTF_8).lines().toList();
         }
     }
 

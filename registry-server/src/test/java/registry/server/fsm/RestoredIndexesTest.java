@@ -40,12 +40,7 @@ class RestoredIndexesTest {
         Replica() {
             var clock = new VirtualClock();
             var heap =
-                    new HeapMonitor(
-                            Long.MAX_VALUE,
-                            () -> 0,
-                            () -> new HeapMonitor.OldGenUsage(0, 0),
-                            () -> {},
-                            clock);
+                    new HeapMonitor(Long.MAX_VALUE, () -> 0, () -> new HeapMonitor.OldGenUsage(0, 0), () -> {}, clock);
             fsm = new Fsm(store, clock, () -> {}, () -> {}, Assertions::fail, heap);
         }
 

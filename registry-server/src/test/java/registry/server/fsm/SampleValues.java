@@ -18,12 +18,12 @@ import registry.api.json.SinceLevel;
 import registry.server.state.FeatureLevels;
 
 /**
- * A generator of deterministic sample instances of a record type. Together, the samples cover every
- * component and enum constant of the type.
+ * A generator of deterministic sample instances of a record type. Together, the samples cover every component and enum
+ * constant of the type.
  *
- * <p>The value of a component depends on its position in the record and not on its name. Swapping
- * the names of two components therefore changes the encoded samples. Appending a component does not
- * change the values of the existing ones.
+ * <p>The value of a component depends on its position in the record and not on its name. Swapping the names of two
+ * components therefore changes the encoded samples. Appending a component does not change the values of the existing
+ * ones.
  */
 final class SampleValues {
     /** The key of the single entry in each non-empty sample map. */
@@ -33,14 +33,14 @@ final class SampleValues {
     private final int featureLevel;
 
     /**
-     * The index of the constant that this sample uses for each enum. The index wraps around if an
-     * enum has too few constants.
+     * The index of the constant that this sample uses for each enum. The index wraps around if an enum has too few
+     * constants.
      */
     private final int variant;
 
     /**
-     * The number of samples needed to cover every enum constant. This is the size of the largest
-     * enum encountered so far.
+     * The number of samples needed to cover every enum constant. This is the size of the largest enum encountered so
+     * far.
      */
     private int variantCount = 1;
 
@@ -50,13 +50,12 @@ final class SampleValues {
     }
 
     /**
-     * Returns a minimal instance whose components are null, empty, zero or the first enum constant,
-     * followed by instances that populate every component available at {@code featureLevel}. Each
-     * enum constant available at that level occurs in at least one instance.
+     * Returns a minimal instance whose components are null, empty, zero or the first enum constant, followed by
+     * instances that populate every component available at {@code featureLevel}. Each enum constant available at that
+     * level occurs in at least one instance.
      */
     static List<Object> of(Class<?> type, int featureLevel) {
-        List<Object> samples =
-                new ArrayList<>(List.of(new SampleValues(featureLevel, 0).record(type, false)));
+        List<Object> samples = new ArrayList<>(List.of(new SampleValues(featureLevel, 0).record(type, false)));
         int variantCount = 1;
         for (int variant = 0; variant < variantCount; variant++) {
             var generator = new SampleValues(featureLevel, variant);
@@ -81,11 +80,8 @@ final class SampleValues {
             values[i] = value(components[i].getAnnotatedType(), isSet ? ++number : 0);
         }
         try {
-            var constructor =
-                    type.getDeclaredConstructor(
-                            Stream.of(components)
-                                    .map(RecordComponent::getType)
-                                    .toArray(Class<?>[]::new));
+            var constructor = type.getDeclaredConstructor(
+                    Stream.of(components).map(RecordComponent::getType).toArray(Class<?>[]::new));
             constructor.setAccessible(true);
             return constructor.newInstance(values);
         } catch (ReflectiveOperationException e) {
@@ -94,24 +90,20 @@ final class SampleValues {
     }
 
     /**
-     * Returns a value that is derived from {@code seed}, or a null or empty value if the seed is 0.
-     * Enum constants are selected by {@code variant} instead of the seed.
+     * Returns a value that is derived from {@code seed}, or a null or empty value if the seed is 0. Enum constants are
+     * selected by {@code variant} instead of the seed.
      */
     private @Nullable Object value(AnnotatedType annotated, int seed) {
         boolean isEmpty = seed == 0;
         if (isEmpty && annotated.isAnnotationPresent(Nullable.class)) {
             return null;
         }
-        Class<?> type =
-                (Class<?>)
-                        (annotated.getType() instanceof ParameterizedType generic
-                                ? generic.getRawType()
-                                : annotated.getType());
+        Class<?> type = (Class<?>)
+                (annotated.getType() instanceof ParameterizedType generic ? generic.getRawType() : annotated.getType());
         if (type.isEnum()) {
-            Object[] constants =
-                    Stream.of(type.getEnumConstants())
-                            .filter(constant -> FeatureLevels.usedBy(constant) <= featureLevel)
-                            .toArray();
+            Object[] constants = Stream.of(type.getEnumConstants())
+                    .filter(constant -> FeatureLevels.usedBy(constant) <= featureLevel)
+                    .toArray();
             variantCount = Math.max(variantCount, constants.length);
             return constants[variant % constants.length];
         }
@@ -128,10 +120,7 @@ final class SampleValues {
             case "Instant" -> Instant.ofEpochMilli(seed);
             case "List" -> isEmpty ? List.of() : List.of(value(argument(annotated, 0), seed));
             case "Map", "SortedMap" ->
-                    new TreeMap<>(
-                            isEmpty
-                                    ? Map.of()
-                                    : Map.of(MAP_KEY, value(argument(annotated, 1), seed)));
+                new TreeMap<>(isEmpty ? Map.of() : Map.of(MAP_KEY, value(argument(annotated, 1), seed)));
             default -> record(type, !isEmpty);
         };
     }

@@ -41,9 +41,9 @@ import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
 
 /**
- * Fills, empties, restores and restarts three servers whose heaps differ by a factor of up to 32.
- * The state machines and the admission control are real. The heaps are models with random garbage,
- * and their reports arrive late or not at all. {@code UnequalHeapsIT} uses real heaps.
+ * Fills, empties, restores and restarts three servers whose heaps differ by a factor of up to 32. The state machines
+ * and the admission control are real. The heaps are models with random garbage, and their reports arrive late or not at
+ * all. {@code UnequalHeapsIT} uses real heaps.
  */
 class UnequalHeapsTest {
     @Test
@@ -144,8 +144,7 @@ class UnequalHeapsTest {
             assertThat(host(node).percentWithLeaderState()).isBetween(56L, 74L);
             String json = "{\"Node\": \"n%d\", \"Address\": \"10.0.0.1\"}".formatted(nextKey);
             leader.admission.propose(
-                    new CatalogOp.Register(
-                            Json.read(json.getBytes(UTF_8), CatalogRegistration.class)));
+                    new CatalogOp.Register(Json.read(json.getBytes(UTF_8), CatalogRegistration.class)));
         }
 
         /** Overwrites keys, which produces only garbage. */
@@ -178,10 +177,8 @@ class UnequalHeapsTest {
 
         private boolean restore(byte[] archive) throws IOException {
             State before = leader.store.current();
-            long restored =
-                    keyBytes(
-                            SnapshotArchive.read(new ByteArrayInputStream(archive), Fsm.TABLES)
-                                    .state());
+            long restored = keyBytes(SnapshotArchive.read(new ByteArrayInputStream(archive), Fsm.TABLES)
+                    .state());
             long spare = smallestMax * 4 / 5 - keyBytes(before) - archive.length - 2 * restored;
             try {
                 leader.admission.propose(new RestoreOp.Stage("r", 0, archive));
@@ -191,8 +188,7 @@ class UnequalHeapsTest {
                 assertThat(e).hasMessageContainingAll("not enough heap memory", "REGISTRY_HEAP=");
                 assertThat(spare).as("room for the restore").isLessThan(smallestMax / 4);
                 leader.admission.propose(new RestoreOp.Drop("r"));
-                assertThat(leader.store.current().table(KvTable.PAIRS))
-                        .isSameAs(before.table(KvTable.PAIRS));
+                assertThat(leader.store.current().table(KvTable.PAIRS)).isSameAs(before.table(KvTable.PAIRS));
                 return false;
             }
             for (Host host : hosts) {
@@ -243,7 +239,10 @@ class UnequalHeapsTest {
         }
 
         private Host host(String name) {
-            return hosts.stream().filter(host -> host.name.equals(name)).findAny().orElseThrow();
+            return hosts.stream()
+                    .filter(host -> host.name.equals(name))
+                    .findAny()
+                    .orElseThrow();
         }
 
         private long keyBytes(State state) {
@@ -275,25 +274,17 @@ class UnequalHeapsTest {
             }
 
             void start() {
-                var heap =
-                        new HeapMonitor(
-                                max,
-                                () -> live() + garbage,
-                                () -> new HeapMonitor.OldGenUsage(live() + garbage, live()),
-                                this::collect,
-                                clock);
+                var heap = new HeapMonitor(
+                        max,
+                        () -> live() + garbage,
+                        () -> new HeapMonitor.OldGenUsage(live() + garbage, live()),
+                        this::collect,
+                        clock);
                 store = new StateStore(new StateWatches(_ -> {}));
                 fsm = new Fsm(store, clock, () -> {}, () -> {}, _ -> {}, heap);
                 consensus = new LocalConsensus(fsm);
-                admission =
-                        new MemoryAdmissionControl(
-                                Simulation.this,
-                                store,
-                                consensus,
-                                name,
-                                heap,
-                                fsm::stateBytes,
-                                Features.tables());
+                admission = new MemoryAdmissionControl(
+                        Simulation.this, store, consensus, name, heap, fsm::stateBytes, Features.tables());
             }
 
             long live() {

@@ -13,36 +13,35 @@ import registry.api.json.Json;
 import registry.server.TestServer;
 
 class HealthHistoryTest {
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     private void register(String node, String status, String since, String output) {
-        test.registerAsAgent(
-                """
+        test.registerAsAgent("""
                 {"Node":"%s","Address":"10.0.0.1","Service":{"ID":"web-1","Service":"web"},
                  "Checks":[{"CheckID":"ping","Name":"Ping","ServiceID":"web-1","Status":"%s",
                             "Since":"%s","Output":"%s"}]}\
-                """
-                        .formatted(node, status, since, output));
+                """.formatted(node, status, since, output));
     }
 
     /**
-     * Returns the recorded changes, newest first, each formatted as {@code node/id from>to output}.
-     * The ID is the check ID, or the service ID if the change has no check.
+     * Returns the recorded changes, newest first, each formatted as {@code node/id from>to output}. The ID is the check
+     * ID, or the service ID if the change has no check.
      */
     private List<String> changes(String... params) {
         List<String> changes = new ArrayList<>();
-        for (JsonNode change : Json.tree(test.get("GET /v1/health/history", "", params).body())) {
+        for (JsonNode change :
+                Json.tree(test.get("GET /v1/health/history", "", params).body())) {
             String check = change.path("CheckID").asText();
-            changes.add(
-                    change.path("Node").asText()
-                            + "/"
-                            + (check.isEmpty() ? change.path("ServiceID").asText() : check)
-                            + " "
-                            + change.path("From").asText()
-                            + ">"
-                            + change.path("To").asText()
-                            + " "
-                            + change.path("Output").asText());
+            changes.add(change.path("Node").asText()
+                    + "/"
+                    + (check.isEmpty() ? change.path("ServiceID").asText() : check)
+                    + " "
+                    + change.path("From").asText()
+                    + ">"
+                    + change.path("To").asText()
+                    + " "
+                    + change.path("Output").asText());
         }
         return changes;
     }
@@ -76,19 +75,18 @@ class HealthHistoryTest {
     void usesLeaderClockWhenAgentReportsNoTime() {
         Instant before = Instant.now().minusMillis(1);
         test.registerAsAgent("{\"Node\":\"n1\",\"Address\":\"a\",\"Check\":{\"Name\":\"disk\"}}");
-        test.registerAsAgent(
-                """
+        test.registerAsAgent("""
                 {"Node":"n1","Address":"a","Checks":[{"Name":"disk","Status":"passing"}]}\
                 """);
-        Instant since = Instant.parse(test.list("GET /v1/health/node/", "n1", "Since").getFirst());
+        Instant since =
+                Instant.parse(test.list("GET /v1/health/node/", "n1", "Since").getFirst());
         assertThat(since).isBetween(before, Instant.now());
     }
 
     @Test
     void recordsAdditionsAndRemovals() {
         register("n1", "passing", "2026-01-02T03:04:05.678Z", "ok");
-        test.registerAsAgent(
-                """
+        test.registerAsAgent("""
                 {"Node":"n1","Address":"10.0.0.1","Checks":[{"CheckID":"_service_maintenance:web-1",
                  "ServiceID":"web-1","Status":"critical","Notes":"new disk"}]}\
                 """);
@@ -107,8 +105,7 @@ class HealthHistoryTest {
         register("n1", "passing", "2026-01-02T03:04:05Z", "ok");
         register("n2", "passing", "2026-01-02T03:04:05Z", "ok");
         register("n1", "warning", "2026-01-02T03:04:06Z", "slow");
-        assertThat(changes("node=N1"))
-                .containsExactly("n1/ping passing>warning slow", "n1/web-1 >passing ");
+        assertThat(changes("node=N1")).containsExactly("n1/ping passing>warning slow", "n1/web-1 >passing ");
         assertThat(changes("limit=1")).containsExactly("n1/ping passing>warning slow");
         assertThat(changes("service=other")).isEmpty();
         assertThatThrownBy(() -> changes("limit=0")).hasMessageContaining("Invalid limit \"0\"");
@@ -120,8 +117,7 @@ class HealthHistoryTest {
             register("n1", i % 2 == 0 ? "passing" : "critical", "2026-01-02T03:04:05Z", "" + i);
         }
         assertThat(changes("limit=1000")).hasSize(101).endsWith("n1/web-1 >passing ");
-        assertThat(test.list("GET /v1/health/history", "", "ID", "limit=1000"))
-                .doesNotHaveDuplicates();
+        assertThat(test.list("GET /v1/health/history", "", "ID", "limit=1000")).doesNotHaveDuplicates();
     }
 
     @Test
@@ -141,11 +137,9 @@ class HealthHistoryTest {
         register("former", "passing", "2026-01-02T03:00:00Z", "");
         test.deregister("{\"Node\": \"former\", \"ServiceID\": \"web-1\"}");
         for (String node : List.of("current", "former", "unrelated")) {
-            test.register(
-                    """
+            test.register("""
                     {"Node": "%s", "Address": "10.0.0.1", "Check": {"CheckID": "disk", "Name": "Disk", "Status": "critical", "Output": "full"}}
-                    """
-                            .formatted(node));
+                    """.formatted(node));
         }
 
         assertThat(changes("service=web")).noneMatch(change -> change.contains("disk"));
@@ -158,13 +152,10 @@ class HealthHistoryTest {
     @Test
     void rejectsRegistrationOfCheckWithElectionId() {
         for (String check :
-                List.of(
-                        "{\"CheckID\":\"_Leader_Election\",\"Name\":\"x\"}",
-                        "{\"Name\":\"_leader_election\"}")) {
+                List.of("{\"CheckID\":\"_Leader_Election\",\"Name\":\"x\"}", "{\"Name\":\"_leader_election\"}")) {
             String json = "{\"Node\":\"n1\",\"Address\":\"a\",\"Checks\":[" + check + "]}";
             assertThatThrownBy(() -> test.register(json)).hasMessageContaining("is reserved");
-            assertThatThrownBy(() -> test.registerAsAgent(json))
-                    .hasMessageContaining("is reserved");
+            assertThatThrownBy(() -> test.registerAsAgent(json)).hasMessageContaining("is reserved");
         }
     }
 }

@@ -8,12 +8,12 @@ import org.junit.jupiter.api.Test;
 import registry.server.TestServer;
 
 class UiEndpointTest {
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     @BeforeEach
     void registerThreeInstancesOnTwoNodes() {
-        test.register(
-                """
+        test.register("""
                 {"Node":"h1","Address":"10.0.0.1",
                  "Service":{"ID":"api1","Service":"api","Port":1,"Tags":["blue","x"],
                             "Meta":{"external-source":"nomad"}},
@@ -22,8 +22,7 @@ class UiEndpointTest {
                 """);
         test.register(
                 "{\"Node\":\"h1\",\"Address\":\"10.0.0.1\",\"Service\":{\"ID\":\"api2\",\"Service\":\"api\",\"Tags\":[\"x\",\"y\"]}}");
-        test.register(
-                """
+        test.register("""
                 {"Node":"h2","Address":"10.0.0.2","Service":{"Service":"db"},
                  "Checks":[{"Name":"node","Status":"critical"}]}\
                 """);
@@ -31,9 +30,7 @@ class UiEndpointTest {
 
     @Test
     void summarizesServices() {
-        assertThat(test.text("GET /v1/internal/ui/services", ""))
-                .isEqualTo(
-                        """
+        assertThat(test.text("GET /v1/internal/ui/services", "")).isEqualTo("""
                         [{"Name":"api","Datacenter":"dc1","Tags":["blue","x","y"],"Nodes":["h1"],\
                         "ExternalSources":["nomad"],"InstanceCount":2,"ChecksPassing":1,"ChecksWarning":1,\
                         "ChecksCritical":0,"GatewayConfig":{},"ConnectedWithProxy":false,"ConnectedWithGateway":false},\
@@ -41,12 +38,7 @@ class UiEndpointTest {
                         "ExternalSources":null,"InstanceCount":1,"ChecksPassing":0,"ChecksWarning":0,\
                         "ChecksCritical":1,"GatewayConfig":{},"ConnectedWithProxy":false,"ConnectedWithGateway":false}]\
                         """);
-        assertThat(
-                        test.list(
-                                "GET /v1/internal/ui/services",
-                                "",
-                                "Name",
-                                "filter=Service.Port == 1"))
+        assertThat(test.list("GET /v1/internal/ui/services", "", "Name", "filter=Service.Port == 1"))
                 .containsExactly("api");
     }
 
@@ -54,17 +46,14 @@ class UiEndpointTest {
     void updatesSummaryAfterEachChange() {
         assertThat(test.list("GET /v1/internal/ui/services", "", "ChecksCritical"))
                 .containsExactly("0", "1");
-        test.register(
-                """
+        test.register("""
                 {"Node":"h2","Address":"10.0.0.2","Checks":[{"Name":"node","Status":"passing"}]}\
                 """);
         assertThat(test.list("GET /v1/internal/ui/services", "", "ChecksCritical"))
                 .containsExactly("0", "0");
-        test.register(
-                "{\"Node\":\"h2\",\"Address\":\"10.0.0.2\",\"Service\":{\"Service\":\"DB\"}}");
+        test.register("{\"Node\":\"h2\",\"Address\":\"10.0.0.2\",\"Service\":{\"Service\":\"DB\"}}");
         test.deregister("{\"Node\":\"h1\",\"ServiceID\":\"api1\"}");
-        assertThat(test.list("GET /v1/internal/ui/services", "", "Name"))
-                .containsExactly("DB", "api");
+        assertThat(test.list("GET /v1/internal/ui/services", "", "Name")).containsExactly("DB", "api");
         assertThat(test.list("GET /v1/internal/ui/services", "", "InstanceCount"))
                 .containsExactly("1", "1");
     }
@@ -72,16 +61,10 @@ class UiEndpointTest {
     @Test
     void returnsNodeWithServicesAndChecks() {
         assertThat(test.text("GET /v1/internal/ui/node/", "H2"))
-                .startsWith(
-                        "{\"ID\":\"\",\"Node\":\"h2\",\"Address\":\"10.0.0.2\",\"TaggedAddresses\":")
+                .startsWith("{\"ID\":\"\",\"Node\":\"h2\",\"Address\":\"10.0.0.2\",\"TaggedAddresses\":")
                 .contains("\"Services\":[{\"ID\":\"db\"", "\"Tags\":null", "\"ServiceTags\":null");
         assertThat(test.list("GET /v1/internal/ui/nodes", "", "Node")).containsExactly("h1", "h2");
-        assertThat(
-                        test.list(
-                                "GET /v1/internal/ui/nodes",
-                                "",
-                                "Node",
-                                "filter=Services is not empty and Node == h2"))
+        assertThat(test.list("GET /v1/internal/ui/nodes", "", "Node", "filter=Services is not empty and Node == h2"))
                 .containsExactly("h2");
     }
 

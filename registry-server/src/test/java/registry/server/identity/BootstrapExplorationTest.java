@@ -26,16 +26,16 @@ import registry.server.identity.Bootstrap.Participant;
 /**
  * Visits every state that {@link Bootstrap#next} can reach, for every order of the cluster IDs.
  *
- * <p>In each step, one server acts or restarts. It sees each other server either not at all, or in
- * any status that this server has ever published. A restart keeps the vote, but forgets that Raft
- * has started, as happens before the first log entry. Two properties must hold in every state:
+ * <p>In each step, one server acts or restarts. It sees each other server either not at all, or in any status that this
+ * server has ever published. A restart keeps the vote, but forgets that Raft has started, as happens before the first
+ * log entry. Two properties must hold in every state:
  *
  * <ul>
- *   <li><b>Safety.</b> Every voter of a cluster that has ever started still holds the vote for it.
- *       Two votes that share a voter therefore never both succeed.
- *   <li><b>Progress.</b> Until all servers are in one cluster, some server can act on a complete
- *       and current view, even if {@code bootstrap_expect} is raised to the number of servers. No
- *       server casts a vote twice, so these actions end.
+ *   <li><b>Safety.</b> Every voter of a cluster that has ever started still holds the vote for it. Two votes that share
+ *       a voter therefore never both succeed.
+ *   <li><b>Progress.</b> Until all servers are in one cluster, some server can act on a complete and current view, even
+ *       if {@code bootstrap_expect} is raised to the number of servers. No server casts a vote twice, so these actions
+ *       end.
  * </ul>
  */
 class BootstrapExplorationTest {
@@ -75,8 +75,7 @@ class BootstrapExplorationTest {
         Host with(String clusterId, BootstrapVote vote) {
             var created = new Participant(status.raftId(), clusterId, status.expect(), vote);
             Participant next = STATUSES.computeIfAbsent(created, _ -> created);
-            return new Host(
-                    proposalId, next, history.contains(next) ? history : plus(history, next));
+            return new Host(proposalId, next, history.contains(next) ? history : plus(history, next));
         }
     }
 
@@ -103,8 +102,7 @@ class BootstrapExplorationTest {
                 List<Host> rest = others.subList(i + 1, others.size());
                 for (Participant status : others.get(i).history()) {
                     extensions
-                            .computeIfAbsent(
-                                    status, added -> new View(observer, plus(visible, added)))
+                            .computeIfAbsent(status, added -> new View(observer, plus(visible, added)))
                             .collectActions(rest, actions);
                 }
             }
@@ -122,7 +120,9 @@ class BootstrapExplorationTest {
 
     private static int explore(int servers, int expect, List<Integer> order) {
         Set<List<Host>> seen = new HashSet<>();
-        seen.add(IntStream.range(0, servers).mapToObj(i -> newHost(i, expect, order)).toList());
+        seen.add(IntStream.range(0, servers)
+                .mapToObj(i -> newHost(i, expect, order))
+                .toList());
         Queue<List<Host>> pending = new ArrayDeque<>(seen);
         Map<Participant, View> emptyViews = new HashMap<>();
         int maxClusters = 0;
@@ -149,12 +149,10 @@ class BootstrapExplorationTest {
 
     private static Host newHost(int index, int expect, List<Integer> order) {
         var status = new Participant("s" + index, "", expect, BootstrapVote.NONE);
-        return new Host(
-                "c" + (index < order.size() ? order.get(index) : index), status, List.of(status));
+        return new Host("c" + (index < order.size() ? order.get(index) : index), status, List.of(status));
     }
 
-    private static List<Host> successors(
-            Host host, List<Host> state, Map<Participant, View> emptyViews) {
+    private static List<Host> successors(Host host, List<Host> state, Map<Participant, View> emptyViews) {
         BootstrapVote vote = host.status().vote();
         if (host.hasCluster()) {
             // Only a restart is left, and it does not undo a join.
@@ -183,7 +181,8 @@ class BootstrapExplorationTest {
     }
 
     private static void checkSafety(List<Host> state) {
-        for (BootstrapVote vote : statusesWithCluster(state).map(Participant::vote).toList()) {
+        for (BootstrapVote vote :
+                statusesWithCluster(state).map(Participant::vote).toList()) {
             for (Host host : state) {
                 if (vote.initialVoters().contains(host.status().raftId())
                         && !host.status().vote().equals(vote)) {
@@ -201,15 +200,15 @@ class BootstrapExplorationTest {
     }
 
     private static boolean canAct(Host host, List<Host> state, int expect) {
-        List<Participant> view = others(host, state).map(other -> statusOf(other, expect)).toList();
+        List<Participant> view =
+                others(host, state).map(other -> statusOf(other, expect)).toList();
         Action action = Bootstrap.next(statusOf(host, expect), view, true, host::proposalId);
         if (action instanceof Action.Join(var clusterId)) {
             // ClusterRules delays a join until the cluster has a leader.
-            long runningVoters =
-                    view.stream()
-                            .filter(other ->
-                                    other.clusterId().equals(clusterId) && other.vote().isCast())
-                            .count();
+            long runningVoters = view.stream()
+                    .filter(other ->
+                            other.clusterId().equals(clusterId) && other.vote().isCast())
+                    .count();
             return runningVoters > host.status().expect() / 2;
         }
         return !(action instanceof Action.Wait);
@@ -221,7 +220,10 @@ class BootstrapExplorationTest {
     }
 
     private static int countClusters(List<Host> state) {
-        return (int) statusesWithCluster(state).map(Participant::clusterId).distinct().count();
+        return (int) statusesWithCluster(state)
+                .map(Participant::clusterId)
+                .distinct()
+                .count();
     }
 
     private static Stream<Participant> statusesWithCluster(List<Host> state) {

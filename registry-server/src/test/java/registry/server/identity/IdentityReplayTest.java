@@ -15,9 +15,9 @@ import registry.server.identity.IdentitySimulation.Bug;
 import registry.testsupport.Prerequisites;
 
 /**
- * Replays sequences of {@link IdentitySimulationTest} against real processes of registry and of
- * Consul, with {@code dev/test/replay-identity.py}. A sequence takes a few minutes. {@code
- * -Dregistry.seed} sets the first seed, and {@code -Dregistry.replays} the number of sequences.
+ * Replays sequences of {@link IdentitySimulationTest} against real processes of registry and of Consul, with
+ * {@code dev/test/replay-identity.py}. A sequence takes a few minutes. {@code -Dregistry.seed} sets the first seed, and
+ * {@code -Dregistry.replays} the number of sequences.
  */
 @Tag("soak")
 class IdentityReplayTest {
@@ -30,8 +30,7 @@ class IdentityReplayTest {
     @BeforeAll
     static void findConsul() throws Exception {
         Result found = run("sh", "../dev/install/consul.sh");
-        Prerequisites.require(
-                found.exit() == 0, "Consul binary is not available: " + found.output());
+        Prerequisites.require(found.exit() == 0, "Consul binary is not available: " + found.output());
         consul = found.output().lines().toList().getLast();
     }
 
@@ -48,15 +47,10 @@ class IdentityReplayTest {
         var world = new IdentitySimulation(seed, Bug.NONE);
         new SimulatedOperator(world).runSequence();
         List<String> steps = world.steps.lines();
-        Path file =
-                Files.write(Files.createDirectories(STEPS_DIRECTORY).resolve(seed + ".txt"), steps);
+        Path file = Files.write(Files.createDirectories(STEPS_DIRECTORY).resolve(seed + ".txt"), steps);
 
         Result replay =
-                run(
-                        "../dev/test/replay-identity.py",
-                        "../target/registry/bin/registry",
-                        consul,
-                        file.toString());
+                run("../dev/test/replay-identity.py", "../target/registry/bin/registry", consul, file.toString());
 
         System.out.print(replay.output());
         assertThat(replay.exit())

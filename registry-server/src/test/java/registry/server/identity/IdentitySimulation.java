@@ -30,9 +30,9 @@ import registry.server.identity.SimulatedHost.Process;
 import registry.server.identity.SimulatedRaft.Entry;
 
 /**
- * A simulation that runs the real {@link ClusterRules} and {@link ClusterSelector} over models of
- * Raft and gossip, in virtual time. It replaces {@link ClusterDriver} and the agent's {@code
- * ClusterBinding}, and checks the safety properties at every action.
+ * A simulation that runs the real {@link ClusterRules} and {@link ClusterSelector} over models of Raft and gossip, in
+ * virtual time. It replaces {@link ClusterDriver} and the agent's {@code ClusterBinding}, and checks the safety
+ * properties at every action.
  */
 final class IdentitySimulation {
     /** A bug that the simulation can introduce, to show that its checks detect it. */
@@ -56,8 +56,7 @@ final class IdentitySimulation {
     private static final long SECOND = Duration.ofSeconds(1).toNanos();
     private static final int MAX_ACTIONS_PER_ROUND = 20;
     private static final ServerStatus.Resources RESOURCES =
-            new ServerStatus.Resources(
-                    false, new ServerStatus.Heap(1, 0, 0), 1, ServerStatus.ACL_DISABLED);
+            new ServerStatus.Resources(false, new ServerStatus.Heap(1, 0, 0), 1, ServerStatus.ACL_DISABLED);
 
     final Random random;
     final List<SimulatedHost> hosts = new ArrayList<>();
@@ -108,19 +107,19 @@ final class IdentitySimulation {
 
     void check(boolean condition, String property) {
         if (!condition) {
-            throw new AssertionError(
-                    "%s (-Dregistry.seed=%d)\n%s\n%s"
-                            .formatted(
-                                    property,
-                                    seed,
-                                    String.join("\n", trace),
-                                    String.join(
-                                            "\n", hosts.stream().map(Object::toString).toList())));
+            throw new AssertionError("%s (-Dregistry.seed=%d)\n%s\n%s"
+                    .formatted(
+                            property,
+                            seed,
+                            String.join("\n", trace),
+                            String.join(
+                                    "\n", hosts.stream().map(Object::toString).toList())));
         }
     }
 
     /** Returns the running host at an address, if {@code from} can reach it. */
-    @Nullable SimulatedHost reach(SimulatedHost from, String address) {
+    @Nullable
+    SimulatedHost reach(SimulatedHost from, String address) {
         for (SimulatedHost host : hosts) {
             if (host.process != null && host.side == from.side && host.address.equals(address)) {
                 return host;
@@ -156,8 +155,7 @@ final class IdentitySimulation {
                 host.join);
         Disk disk = host.disk;
         boolean hasSeeds =
-                !disk.remembered.isEmpty()
-                        || host.join.stream().anyMatch(each -> !each.equals(host.address));
+                !disk.remembered.isEmpty() || host.join.stream().anyMatch(each -> !each.equals(host.address));
         var process = new Process(now, hasSeeds);
         host.process = process;
         if (hasAutoJoin && hasSeeds) {
@@ -167,12 +165,7 @@ final class IdentitySimulation {
         if (!host.isServer) {
             Selection stored = disk.selection;
             if (bug == Bug.IGNORES_CHANGED_JOIN_ADDRESSES) {
-                stored =
-                        new Selection(
-                                stored.clusterId(),
-                                host.join,
-                                stored.ancestry(),
-                                stored.dismissed());
+                stored = new Selection(stored.clusterId(), host.join, stored.ancestry(), stored.dismissed());
             }
             process.selector = new ClusterSelector(stored, host.join, now);
             return;
@@ -257,16 +250,13 @@ final class IdentitySimulation {
                 process.polled = polled;
                 // A status that is outdated by two voter changes can look like a fork until it is
                 // polled again.
-                boolean seesFork =
-                        host.isLeader() && !process.status.otherHistory(responses).isEmpty();
+                boolean seesFork = host.isLeader()
+                        && !process.status.otherHistory(responses).isEmpty();
                 process.forkRounds = seesFork ? process.forkRounds + 1 : 0;
                 check(
-                        process.forkRounds < 2
-                                || hosts.stream().anyMatch(each -> each.disk.isRestoredImage),
+                        process.forkRounds < 2 || hosts.stream().anyMatch(each -> each.disk.isRestoredImage),
                         "status reports a fork although no disk was rolled back");
-                check(
-                        process.leader == null || view.phase() != Phase.SUSPENDED,
-                        "a server with a leader is suspended");
+                check(process.leader == null || view.phase() != Phase.SUSPENDED, "a server with a leader is suspended");
                 return;
             }
         }
@@ -312,16 +302,14 @@ final class IdentitySimulation {
     private ClusterView.RaftState raftState(SimulatedHost host) {
         Process process = requireNonNull(host.process);
         Disk disk = host.disk;
-        boolean hidesLeader =
-                bug == Bug.OBEYS_CLAIM_DESPITE_LEADER
-                        && disk.notes.dismissed().isEmpty()
-                        && !claimants(host).isEmpty();
-        var status =
-                new ServerStatus.Raft(
-                        process.leader == null || hidesLeader ? "" : process.leader.disk.raftId,
-                        disk.voters(),
-                        List.of(),
-                        disk.last == null ? 0 : disk.last.index);
+        boolean hidesLeader = bug == Bug.OBEYS_CLAIM_DESPITE_LEADER
+                && disk.notes.dismissed().isEmpty()
+                && !claimants(host).isEmpty();
+        var status = new ServerStatus.Raft(
+                process.leader == null || hidesLeader ? "" : process.leader.disk.raftId,
+                disk.voters(),
+                List.of(),
+                disk.last == null ? 0 : disk.last.index);
         if (!host.isLeader()) {
             process.timers.reset(now);
             return new ClusterView.RaftState(status, disk.learners(), null);
@@ -336,14 +324,12 @@ final class IdentitySimulation {
         Set<String> alive = responsive(host, disk.voters());
         Set<String> leavers = new HashSet<>(alive);
         leavers.removeIf(raftId -> !raft.connect(host, raftId).process.isLeaving);
-        Map<String, Duration> ready =
-                process.timers.measureReadiness(
-                        disk.learners(), responsive(host, disk.learners()), sinceLastContact, now);
+        Map<String, Duration> ready = process.timers.measureReadiness(
+                disk.learners(), responsive(host, disk.learners()), sinceLastContact, now);
         return new ClusterView.RaftState(
                 status,
                 disk.learners(),
-                new ClusterView.Leadership(
-                        true, alive, leavers, sinceLastContact, ready, levels, alive, false));
+                new ClusterView.Leadership(true, alive, leavers, sinceLastContact, ready, levels, alive, false));
     }
 
     Set<String> responsive(SimulatedHost leader, Iterable<String> raftIds) {
@@ -381,15 +367,12 @@ final class IdentitySimulation {
                 return false;
             }
             case Action.Remember(ClusterNotes notes) -> {
-                disk.hasSuspensionFile =
-                        !notes.claims().isEmpty()
-                                && (disk.hasSuspensionFile || disk.notes.claims().isEmpty());
+                disk.hasSuspensionFile = !notes.claims().isEmpty()
+                        && (disk.hasSuspensionFile || disk.notes.claims().isEmpty());
                 disk.notes = notes;
             }
             case Action.Vote(var vote) -> {
-                check(
-                        process.leaders.isEmpty(),
-                        "a server bootstrapped beside a reachable cluster");
+                check(process.leaders.isEmpty(), "a server bootstrapped beside a reachable cluster");
                 disk.clusterId = vote.clusterId();
                 disk.initialVoters = vote.initialVoters();
                 disk.provisional = vote.initialVoters().size() == 1;
@@ -401,9 +384,7 @@ final class IdentitySimulation {
             }
             case Action.StartRaft _ -> {
                 check(
-                        hosts.stream()
-                                .noneMatch(other ->
-                                        other.runsRaft() && other.disk.raftId.equals(disk.raftId)),
+                        hosts.stream().noneMatch(other -> other.runsRaft() && other.disk.raftId.equals(disk.raftId)),
                         "two nodes run under one Raft ID");
                 process.runsRaft = true;
             }
@@ -434,9 +415,8 @@ final class IdentitySimulation {
                 || view.notes()
                         .server(raftId)
                         .flatMap(view::member)
-                        .filter(member ->
-                                member.state() == MembershipView.State.LEAVING
-                                        || member.state() == MembershipView.State.LEFT)
+                        .filter(member -> member.state() == MembershipView.State.LEAVING
+                                || member.state() == MembershipView.State.LEFT)
                         .isPresent();
     }
 
@@ -448,10 +428,9 @@ final class IdentitySimulation {
                         || committed.writes == 0
                         || host.disk.last == null
                         || hosts.stream()
-                                .anyMatch(other ->
-                                        other != host
-                                                && other.disk.last != null
-                                                && other.disk.last.extendsEntry(committed))
+                                .anyMatch(other -> other != host
+                                        && other.disk.last != null
+                                        && other.disk.last.extendsEntry(committed))
                         || !host.disk.last.extendsEntry(committed),
                 "a server set aside the only copy of an acknowledged write");
     }
@@ -460,18 +439,14 @@ final class IdentitySimulation {
     private Set<Process> claimants(SimulatedHost host) {
         return atJoinAddresses(
                 host,
-                other ->
-                        other.runsRaft()
-                                && other.disk.notes.recoveryFrom(host.disk.clusterId).isPresent());
+                other -> other.runsRaft()
+                        && other.disk.notes.recoveryFrom(host.disk.clusterId).isPresent());
     }
 
-    /**
-     * Returns the matching agents at a host's join addresses, unless a failed lookup hides them.
-     */
+    /** Returns the matching agents at a host's join addresses, unless a failed lookup hides them. */
     private Set<Process> atJoinAddresses(SimulatedHost host, Predicate<SimulatedHost> filter) {
         Set<Process> found = new HashSet<>();
-        for (String address :
-                isFirstLookupPending(host) ? joinAddresses(host) : knownAddresses(host)) {
+        for (String address : isFirstLookupPending(host) ? joinAddresses(host) : knownAddresses(host)) {
             SimulatedHost other = reach(host, address);
             if (other != null && filter.test(other)) {
                 found.add(other.process);
@@ -512,31 +487,28 @@ final class IdentitySimulation {
             Set<Process> claimants = claimants(voter);
             claimants.retainAll(requireNonNull(voter.process).claimants);
             for (Process claimant : claimants) {
-                Recovery claim =
-                        requireNonNull(claimant.status)
-                                .notes()
-                                .recoveryFrom(voter.disk.clusterId)
-                                .orElseThrow();
+                Recovery claim = requireNonNull(claimant.status)
+                        .notes()
+                        .recoveryFrom(voter.disk.clusterId)
+                        .orElseThrow();
                 check(
                         voters.size() == 1
                                 || excused.contains(claim)
                                 || missesNoServer(voter, claim)
-                                || voters.stream()
-                                        .anyMatch(each -> each.disk.raftId.equals(claim.raftId())),
+                                || voters.stream().anyMatch(each -> each.disk.raftId.equals(claim.raftId())),
                         "a server voted in a cluster that was replaced at one of its join addresses");
             }
         }
     }
 
     /**
-     * Returns whether a voter never knew the recovered server, and reaches every known server. It
-     * then votes without waiting. See "Limits" in {@code docs/internals/cluster-identity.md}.
+     * Returns whether a voter never knew the recovered server, and reaches every known server. It then votes without
+     * waiting. See "Limits" in {@code docs/internals/cluster-identity.md}.
      */
     private boolean missesNoServer(SimulatedHost voter, Recovery claim) {
         return voter.disk.notes.servers().stream()
                 .map(ClusterNotes.Server::raftId)
-                .allMatch(raftId ->
-                        !raftId.equals(claim.raftId()) && raft.connect(voter, raftId) != null);
+                .allMatch(raftId -> !raftId.equals(claim.raftId()) && raft.connect(voter, raftId) != null);
     }
 
     private void stepClient(SimulatedHost host) {
@@ -552,32 +524,23 @@ final class IdentitySimulation {
                 .anyMatch(each -> each.isServing() && each.clusterId().equals(before))) {
             process.servedNanos = now;
         }
-        selector.update(
-                new ClusterSelector.View(members, host.join, gossip.joinTargets(host), responses),
-                now);
+        selector.update(new ClusterSelector.View(members, host.join, gossip.joinTargets(host), responses), now);
         host.disk.selection = selector.selection();
         String after = host.disk.selection.clusterId();
         if (!after.equals(before)) {
             log(host.name + " selects " + after);
-            check(
-                    host.isRepointed || process.servedNanos != now,
-                    "a client left servers that respond");
+            check(host.isRepointed || process.servedNanos != now, "a client left servers that respond");
             host.isRepointed = false;
         }
-        host.isRepointed &=
-                joinAddresses(host).stream()
-                        .map(address -> reach(host, address))
-                        .filter(Objects::nonNull)
-                        .noneMatch(other ->
-                                other.clusterId().equals(after)
-                                        && host.disk.selection.joinAddresses().equals(host.join));
+        host.isRepointed &= joinAddresses(host).stream()
+                .map(address -> reach(host, address))
+                .filter(Objects::nonNull)
+                .noneMatch(other -> other.clusterId().equals(after)
+                        && host.disk.selection.joinAddresses().equals(host.join));
         process.isSettled = selector.isSettled(members);
-        process.polled =
-                process.isSettled
-                        ? Set.of()
-                        : new TreeSet<>(
-                                ServerStatusPoller.proposedAddresses(
-                                                members, gossip.joinTargets(host))
-                                        .keySet());
+        process.polled = process.isSettled
+                ? Set.of()
+                : new TreeSet<>(ServerStatusPoller.proposedAddresses(members, gossip.joinTargets(host))
+                        .keySet());
     }
 }

@@ -21,9 +21,9 @@ import registry.server.identity.IdentitySimulation.Bug;
 import registry.server.members.ClusterMembers;
 
 /**
- * Runs random sequences of operator actions in {@link IdentitySimulation}, and checks that the
- * hosts converge once the network has healed. {@code -Dregistry.seed} sets the first seed, and
- * {@code -Dregistry.sequences} the number of sequences.
+ * Runs random sequences of operator actions in {@link IdentitySimulation}, and checks that the hosts converge once the
+ * network has healed. {@code -Dregistry.seed} sets the first seed, and {@code -Dregistry.sequences} the number of
+ * sequences.
  */
 class IdentitySimulationTest {
     /** The time in which a live server that an operator has removed becomes a voter again. */
@@ -105,9 +105,11 @@ class IdentitySimulationTest {
         }
     }
 
-    private static List<SimulatedHost> running(
-            IdentitySimulation world, Predicate<SimulatedHost> filter) {
-        return world.hosts.stream().filter(host -> host.process != null).filter(filter).toList();
+    private static List<SimulatedHost> running(IdentitySimulation world, Predicate<SimulatedHost> filter) {
+        return world.hosts.stream()
+                .filter(host -> host.process != null)
+                .filter(filter)
+                .toList();
     }
 
     /** Returns the statuses of the servers in a host's gossip pool, including its own. */
@@ -115,10 +117,8 @@ class IdentitySimulationTest {
         var members = requireNonNull(host.process).members;
         return running(
                         world,
-                        other ->
-                                members.containsKey(other.name)
-                                        && members.get(other.name).state()
-                                                == MembershipView.State.ALIVE)
+                        other -> members.containsKey(other.name)
+                                && members.get(other.name).state() == MembershipView.State.ALIVE)
                 .stream()
                 .map(SimulatedHost::status)
                 .filter(Objects::nonNull)
@@ -128,19 +128,16 @@ class IdentitySimulationTest {
     private static void checkClient(IdentitySimulation world, SimulatedHost client) {
         List<ServerStatus> serving =
                 pool(world, client).stream().filter(ServerStatus::isServing).toList();
-        List<ServerStatus> configured =
-                serving.stream()
-                        .filter(each ->
-                                world.joinAddresses(client).contains(each.server().address()))
-                        .toList();
-        Set<String> clusters =
-                configured.stream().map(ServerStatus::clusterId).collect(Collectors.toSet());
+        List<ServerStatus> configured = serving.stream()
+                .filter(each ->
+                        world.joinAddresses(client).contains(each.server().address()))
+                .toList();
+        Set<String> clusters = configured.stream().map(ServerStatus::clusterId).collect(Collectors.toSet());
         String used = client.clusterId();
         boolean isServed = serving.stream().anyMatch(each -> each.clusterId().equals(used));
         if (clusters.size() == 1) {
             boolean isReplaced =
-                    world.recoveries.stream()
-                            .anyMatch(recovery -> clusters.contains(recovery.oldClusterId()));
+                    world.recoveries.stream().anyMatch(recovery -> clusters.contains(recovery.oldClusterId()));
             world.check(
                     clusters.contains(used) || (isServed && !client.isRepointed) || isReplaced,
                     "a client does not use the cluster at its join addresses");
@@ -156,31 +153,27 @@ class IdentitySimulationTest {
     private static void checkServer(IdentitySimulation world, SimulatedHost host) {
         ServerStatus status = requireNonNull(host.status());
         List<ServerStatus> pool = pool(world, host);
-        List<ServerStatus> leaders = pool.stream().filter(ServerStatus::isLeader).toList();
-        ServerStatus leader =
-                leaders.stream()
-                        .filter(each -> each.clusterId().equals(status.clusterId()))
-                        .findAny()
-                        .orElse(null);
+        List<ServerStatus> leaders =
+                pool.stream().filter(ServerStatus::isLeader).toList();
+        ServerStatus leader = leaders.stream()
+                .filter(each -> each.clusterId().equals(status.clusterId()))
+                .findAny()
+                .orElse(null);
         switch (status.phase()) {
             case STARTING, RECOVERING -> world.check(false, "a server never finishes starting");
-            case NODE_ID_CHANGED ->
-                    world.check(leader == null, "a clone does not join its cluster");
-            case SUSPENDED ->
-                    world.check(leader == null, "a server stays suspended despite a leader");
+            case NODE_ID_CHANGED -> world.check(leader == null, "a clone does not join its cluster");
+            case SUSPENDED -> world.check(leader == null, "a server stays suspended despite a leader");
             case EMPTY -> {
                 // The servers of a former cluster poll this one, even if they do not gossip with
                 // it.
                 Set<String> callers = requireNonNull(host.process).callers;
-                Stream<ServerStatus> polling =
-                        running(world, other -> callers.contains(other.address)).stream()
-                                .map(SimulatedHost::status);
-                long clusters =
-                        Stream.concat(pool.stream(), polling)
-                                .filter(ServerStatus::isServing)
-                                .map(ServerStatus::clusterId)
-                                .distinct()
-                                .count();
+                Stream<ServerStatus> polling = running(world, other -> callers.contains(other.address)).stream()
+                        .map(SimulatedHost::status);
+                long clusters = Stream.concat(pool.stream(), polling)
+                        .filter(ServerStatus::isServing)
+                        .map(ServerStatus::clusterId)
+                        .distinct()
+                        .count();
                 world.check(
                         leaders.size() != 1 || status.vote().isCast() || clusters > 1,
                         "an empty server does not join the only cluster");
@@ -190,8 +183,7 @@ class IdentitySimulationTest {
                 world.check(
                         leader == null
                                 || leader.raft().voters().contains(status.raftId())
-                                || (removed != null
-                                        && world.now - removed < READMISSION_TIMEOUT.toNanos()),
+                                || (removed != null && world.now - removed < READMISSION_TIMEOUT.toNanos()),
                         "a server does not become a voter");
                 checkQuorum(world, host, pool);
                 world.check(
@@ -199,9 +191,8 @@ class IdentitySimulationTest {
                                 || leaders.stream()
                                         .filter(each -> !each.provisional())
                                         .flatMap(each -> each.notes().servers().stream())
-                                        .noneMatch(former ->
-                                                former.name().equals(host.name)
-                                                        && former.address().equals(host.address)),
+                                        .noneMatch(former -> former.name().equals(host.name)
+                                                && former.address().equals(host.address)),
                         "a reinstalled server does not join its former cluster");
             }
         }
@@ -213,16 +204,14 @@ class IdentitySimulationTest {
         consensus.clusterId = leader.disk.clusterId;
         consensus.ancestry = leader.disk.notes.ancestry();
         var members = List.copyOf(requireNonNull(leader.process).members.values());
-        Set<String> reported =
-                new ClusterMembers(consensus)
-                        .foreign(members).stream()
-                                .filter(MembershipView.Peer::server)
-                                .map(MembershipView.Peer::clusterId)
-                                .collect(Collectors.toSet());
-        List<ServerStatus> others =
-                pool(world, leader).stream()
-                        .filter(each -> !each.clusterId().equals(leader.disk.clusterId))
-                        .toList();
+        Set<String> reported = new ClusterMembers(consensus)
+                .foreign(members).stream()
+                        .filter(MembershipView.Peer::server)
+                        .map(MembershipView.Peer::clusterId)
+                        .collect(Collectors.toSet());
+        List<ServerStatus> others = pool(world, leader).stream()
+                .filter(each -> !each.clusterId().equals(leader.disk.clusterId))
+                .toList();
         world.check(
                 others.stream()
                         .filter(each -> each.phase().isMember() && each.raft().lastIndex() > 0)
@@ -234,17 +223,15 @@ class IdentitySimulationTest {
                 "status reports a second cluster that has no running server");
     }
 
-    private static void checkQuorum(
-            IdentitySimulation world, SimulatedHost host, List<ServerStatus> pool) {
+    private static void checkQuorum(IdentitySimulation world, SimulatedHost host, List<ServerStatus> pool) {
         SimulatedRaft.Entry committed = world.raft.committed.get(host.disk.clusterId);
         if (committed == null || committed != host.disk.last) {
             return;
         }
         List<String> voters = committed.voters();
-        long active =
-                pool.stream()
-                        .filter(each -> each.isServing() && voters.contains(each.raftId()))
-                        .count();
+        long active = pool.stream()
+                .filter(each -> each.isServing() && voters.contains(each.raftId()))
+                .count();
         // The leader can be outside the gossip pool, if it has left and returned at a new address.
         boolean hasLeader = requireNonNull(host.process).leader != null;
         world.check(hasLeader || active <= voters.size() / 2, "a quorum does not elect a leader");
@@ -258,19 +245,12 @@ class IdentitySimulationTest {
     /** Checks that the majority has a leader, and that both sides report a fork while both run. */
     private static void checkFork(IdentitySimulation world, SimulatedHost restored) {
         List<SimulatedHost> leaders =
-                running(
-                        world,
-                        host ->
-                                host.isLeader()
-                                        && host.disk.clusterId.equals(restored.disk.clusterId));
-        world.check(
-                leaders.stream().anyMatch(host -> host != restored), "the majority has no leader");
+                running(world, host -> host.isLeader() && host.disk.clusterId.equals(restored.disk.clusterId));
+        world.check(leaders.stream().anyMatch(host -> host != restored), "the majority has no leader");
         for (SimulatedHost leader : leaders) {
-            long inContact =
-                    pool(world, leader).stream()
-                            .filter(each ->
-                                    each.isLeader() && each.isMemberOf(leader.disk.clusterId))
-                            .count();
+            long inContact = pool(world, leader).stream()
+                    .filter(each -> each.isLeader() && each.isMemberOf(leader.disk.clusterId))
+                    .count();
             world.check(reportsFork(leader) || inContact < 2, "status does not report a fork");
         }
     }

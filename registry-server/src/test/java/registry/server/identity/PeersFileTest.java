@@ -13,7 +13,9 @@ import registry.testsupport.FileSyncs;
 
 /** A {@code peers.json} that returned after a power failure would start a second recovery. */
 class PeersFileTest {
-    @TempDir Path dir;
+    @TempDir
+    Path dir;
+
     private Path file;
     private PeersFile peers;
 
@@ -31,8 +33,7 @@ class PeersFileTest {
 
     @Test
     void rejectionSyncsTheDirectory() throws Exception {
-        assertThat(FileSyncs.during(dir, () -> peers.reject("reason")))
-                .containsExactly("sync raft");
+        assertThat(FileSyncs.during(dir, () -> peers.reject("reason"))).containsExactly("sync raft");
         assertThat(file).doesNotExist();
     }
 }

@@ -6,8 +6,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The operator's actions in an {@link IdentitySimulation}, as the steps that {@code
- * dev/test/replay-identity.py} performs on real processes. That script documents the format.
+ * The operator's actions in an {@link IdentitySimulation}, as the steps that {@code dev/test/replay-identity.py}
+ * performs on real processes. That script documents the format.
  */
 final class RecordedSteps {
     private final IdentitySimulation world;
@@ -25,7 +25,8 @@ final class RecordedSteps {
             dns = world.dns;
             append("dns", dns);
         }
-        List<SimulatedHost> side = world.hosts.stream().filter(host -> host.side == 1).toList();
+        List<SimulatedHost> side =
+                world.hosts.stream().filter(host -> host.side == 1).toList();
         if (!side.equals(partitioned)) {
             partitioned = side;
             append("partition", side);
@@ -34,9 +35,8 @@ final class RecordedSteps {
     }
 
     private void append(String step, Object... arguments) {
-        lines.add(
-                Stream.concat(Stream.of(step), Stream.of(arguments).map(this::format))
-                        .collect(Collectors.joining(" ")));
+        lines.add(Stream.concat(Stream.of(step), Stream.of(arguments).map(this::format))
+                .collect(Collectors.joining(" ")));
     }
 
     private String format(Object argument) {

@@ -16,9 +16,9 @@ import registry.common.identity.MembershipView.Peer;
 import registry.common.identity.MembershipView.State;
 
 /**
- * A model of gossip. Two agents are linked if one is at a join address of the other, or at the
- * address where the other remembers its node ID. Linked agents form a pool, whose members all list
- * each other. A member that is no longer in the pool is marked as failed or left after a delay.
+ * A model of gossip. Two agents are linked if one is at a join address of the other, or at the address where the other
+ * remembers its node ID. Linked agents form a pool, whose members all list each other. A member that is no longer in
+ * the pool is marked as failed or left after a delay.
  */
 record SimulatedGossip(IdentitySimulation world) {
     static final int RPC_PORT = 8300;
@@ -53,8 +53,7 @@ record SimulatedGossip(IdentitySimulation world) {
         SimulatedLookup lookup = requireNonNull(from.process).lookup;
         List<String> contacted = lookup == null ? world.joinAddresses(from) : lookup.contacted();
         return from.side == to.side
-                && (to.nodeId.equals(from.disk.remembered.get(to.address))
-                        || contacted.contains(to.address));
+                && (to.nodeId.equals(from.disk.remembered.get(to.address)) || contacted.contains(to.address));
     }
 
     private static Peer record(SimulatedHost host) {
@@ -94,18 +93,16 @@ record SimulatedGossip(IdentitySimulation world) {
         for (var entry : process.members.entrySet()) {
             Peer old = entry.getValue();
             if ((old.state() == State.ALIVE || old.state() == State.LEAVING)
-                    && world.now - process.lastSeen.getOrDefault(old.name(), 0L)
-                            >= FAILURE_TIMEOUT.toNanos()) {
-                entry.setValue(
-                        new Peer(
-                                old.id(),
-                                old.name(),
-                                old.address(),
-                                old.server(),
-                                RPC_PORT,
-                                old.state() == State.ALIVE ? State.FAILED : State.LEFT,
-                                NO_TAGS,
-                                old.metadata()));
+                    && world.now - process.lastSeen.getOrDefault(old.name(), 0L) >= FAILURE_TIMEOUT.toNanos()) {
+                entry.setValue(new Peer(
+                        old.id(),
+                        old.name(),
+                        old.address(),
+                        old.server(),
+                        RPC_PORT,
+                        old.state() == State.ALIVE ? State.FAILED : State.LEFT,
+                        NO_TAGS,
+                        old.metadata()));
                 hasChanged = true;
             }
         }

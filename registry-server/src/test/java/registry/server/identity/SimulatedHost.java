@@ -27,21 +27,17 @@ final class SimulatedHost {
     /** Hosts can reach each other if they are on the same side. */
     int side;
 
-    @Nullable Process process;
+    @Nullable
+    Process process;
 
     /** The disk as it was before this server, alone since its bootstrap, added another one. */
-    @Nullable Disk image;
+    @Nullable
+    Disk image;
 
     /** Whether the join addresses have changed, and the agent's cluster is at none of them. */
     boolean isRepointed;
 
-    SimulatedHost(
-            boolean isServer,
-            String name,
-            String nodeId,
-            String address,
-            List<String> join,
-            int expect) {
+    SimulatedHost(boolean isServer, String name, String nodeId, String address, List<String> join, int expect) {
         this.isServer = isServer;
         this.name = name;
         this.nodeId = nodeId;
@@ -59,7 +55,8 @@ final class SimulatedHost {
         return process != null && process.leader == this;
     }
 
-    @Nullable ServerStatus status() {
+    @Nullable
+    ServerStatus status() {
         return process == null ? null : process.status;
     }
 
@@ -85,11 +82,7 @@ final class SimulatedHost {
                                 ? "stopped"
                                 : process.status == null
                                         ? clusterId()
-                                        : process.status.phase()
-                                                + " "
-                                                + disk.clusterId
-                                                + " "
-                                                + process.status.raft());
+                                        : process.status.phase() + " " + disk.clusterId + " " + process.status.raft());
     }
 
     static final class Disk {
@@ -103,7 +96,10 @@ final class SimulatedHost {
         boolean hasSuspensionFile;
         ClusterNotes notes = ClusterNotes.NONE;
         long term;
-        @Nullable Entry last;
+
+        @Nullable
+        Entry last;
+
         ClusterSelector.Selection selection = ClusterSelector.Selection.NONE;
 
         /** The node ID that gossip last saw at each address. */
@@ -168,14 +164,24 @@ final class SimulatedHost {
         boolean mayVote;
         long electedNanos;
         int forkRounds;
-        @Nullable SimulatedHost leader;
-        @Nullable ClusterView view;
-        @Nullable ServerStatus status;
-        @Nullable ClusterSelector selector;
+
+        @Nullable
+        SimulatedHost leader;
+
+        @Nullable
+        ClusterView view;
+
+        @Nullable
+        ServerStatus status;
+
+        @Nullable
+        ClusterSelector selector;
+
         boolean isSettled;
 
         /** The cloud auto-join entry, or null if all join addresses are fixed. */
-        @Nullable SimulatedLookup lookup;
+        @Nullable
+        SimulatedLookup lookup;
 
         /** The leaders that have been at a join address since this process started. */
         Set<Process> leaders = new HashSet<>();

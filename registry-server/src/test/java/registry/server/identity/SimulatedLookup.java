@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * A model of one process's cloud auto-join entry. A random part of the join addresses is fixed. The
- * others are known only from lookups, which take up to 20 seconds and can fail.
+ * A model of one process's cloud auto-join entry. A random part of the join addresses is fixed. The others are known
+ * only from lookups, which take up to 20 seconds and can fail.
  */
 final class SimulatedLookup {
     private static final int[] DURATION_SECONDS = {0, 2, 8, 20};
@@ -36,10 +36,7 @@ final class SimulatedLookup {
     }
 
     void tick() {
-        boolean isSkipped =
-                !isFirstPending()
-                        && hasLeader()
-                        && world.now - lastEndNanos < SETTLED_INTERVAL_NANOS;
+        boolean isSkipped = !isFirstPending() && hasLeader() && world.now - lastEndNanos < SETTLED_INTERVAL_NANOS;
         if (world.now < nextEndNanos || isSkipped) {
             return;
         }
@@ -57,11 +54,10 @@ final class SimulatedLookup {
 
     private boolean hasLeader() {
         return world.hosts.stream()
-                .anyMatch(other ->
-                        other.isLeader()
-                                && host.process.members.containsKey(other.name)
-                                && other.side == host.side
-                                && other.clusterId().equals(host.clusterId()));
+                .anyMatch(other -> other.isLeader()
+                        && host.process.members.containsKey(other.name)
+                        && other.side == host.side
+                        && other.clusterId().equals(host.clusterId()));
     }
 
     boolean isFirstPending() {
@@ -78,8 +74,7 @@ final class SimulatedLookup {
 
     /** Returns the addresses that receive join requests. */
     List<String> contacted() {
-        boolean mayChangeCluster =
-                host.isServer ? host.disk.provisional : host.process.selector.hasNewJoinAddresses();
+        boolean mayChangeCluster = host.isServer ? host.disk.provisional : host.process.selector.hasNewJoinAddresses();
         return world.now - lastSuccessNanos < RESULT_TTL_NANOS || mayChangeCluster || !hasLeader()
                 ? addresses()
                 : fixed;

@@ -16,8 +16,8 @@ import registry.server.autopilot.VoterChangePlanner;
 import registry.server.raft.MemberChange;
 
 /**
- * An operator who installs a random cluster and then takes random actions. The operator never runs
- * two hosts with one node ID, and only {@link #restoreImage} rolls back a voter's disk.
+ * An operator who installs a random cluster and then takes random actions. The operator never runs two hosts with one
+ * node ID, and only {@link #restoreImage} rolls back a voter's disk.
  */
 final class SimulatedOperator {
     private static final int MAX_HOSTS = 6;
@@ -52,13 +52,15 @@ final class SimulatedOperator {
     }
 
     /**
-     * Restores a first server from the image of its time alone, if the other voters form a quorum.
-     * Starts without a network raise its term, and writes can make its log the longer one.
+     * Restores a first server from the image of its time alone, if the other voters form a quorum. Starts without a
+     * network raise its term, and writes can make its log the longer one.
      *
      * @return the restored server, or null if none qualifies
      */
-    @Nullable SimulatedHost restoreImage() {
-        SimulatedHost first = hosts.stream().filter(this::canRestoreImage).findFirst().orElse(null);
+    @Nullable
+    SimulatedHost restoreImage() {
+        SimulatedHost first =
+                hosts.stream().filter(this::canRestoreImage).findFirst().orElse(null);
         if (first == null) {
             return null;
         }
@@ -93,8 +95,7 @@ final class SimulatedOperator {
                 && world.responsive(host, host.disk.voters()).size() - 1
                         > host.disk.voters().size() / 2
                 // An empty server could join either history.
-                && hosts.stream()
-                        .noneMatch(other -> other.status() != null && other.disk.last == null);
+                && hosts.stream().noneMatch(other -> other.status() != null && other.disk.last == null);
     }
 
     /** Installs one, three or five servers and a client, and waits until the cluster has formed. */
@@ -108,10 +109,7 @@ final class SimulatedOperator {
         boolean joinsFirstOnly = firstBootstraps && random.nextBoolean();
         hosts.forEach(host -> host.join = List.copyOf(joinsFirstOnly ? all.subList(0, 1) : all));
         world.dns = List.copyOf(all);
-        add(
-                false,
-                random.nextBoolean() ? List.of(IdentitySimulation.DNS_NAME) : hosts.getFirst().join,
-                0);
+        add(false, random.nextBoolean() ? List.of(IdentitySimulation.DNS_NAME) : hosts.getFirst().join, 0);
         world.log("install " + hosts);
         hosts.forEach(world::start);
         world.steps.add("ready");
@@ -125,69 +123,44 @@ final class SimulatedOperator {
             case 2 -> with("restart", _ -> true, this::restart);
             case 3 -> with("reinstall", _ -> true, this::reinstall);
             case 4 ->
-                    with(
-                            "move",
-                            _ -> true,
-                            host -> {
-                                move(host);
-                                restart(host);
-                            });
+                with("move", _ -> true, host -> {
+                    move(host);
+                    restart(host);
+                });
             case 5 ->
-                    with(
-                            "rename",
-                            _ -> true,
-                            host -> {
-                                host.name = world.newId("name");
-                                restart(host);
-                            });
+                with("rename", _ -> true, host -> {
+                    host.name = world.newId("name");
+                    restart(host);
+                });
             case 6 ->
-                    with(
-                            "change node ID",
-                            _ -> true,
-                            host -> {
-                                host.nodeId = world.newId("n");
-                                restart(host);
-                            });
-            case 7 ->
-                    with(
-                            "clone",
-                            host -> host.isServer && hasRoom(),
-                            host -> world.start(copy(host)));
+                with("change node ID", _ -> true, host -> {
+                    host.nodeId = world.newId("n");
+                    restart(host);
+                });
+            case 7 -> with("clone", host -> host.isServer && hasRoom(), host -> world.start(copy(host)));
             case 8 ->
-                    with(
-                            "drill",
-                            host -> host.disk.last != null && hasRoom(),
-                            host -> {
-                                SimulatedHost copy = copy(host);
-                                copy.side = random.nextInt(2);
-                                recover(copy);
-                            });
+                with("drill", host -> host.disk.last != null && hasRoom(), host -> {
+                    SimulatedHost copy = copy(host);
+                    copy.side = random.nextInt(2);
+                    recover(copy);
+                });
             case 9 -> with("recover", host -> host.disk.last != null, this::recover);
-            case 10 ->
-                    with(
-                            "outage and recovery",
-                            host -> host.disk.last != null,
-                            this::recoverAfterOutage);
+            case 10 -> with("outage and recovery", host -> host.disk.last != null, this::recoverAfterOutage);
             case 11 ->
-                    with(
-                            "override",
-                            host -> host.disk.hasSuspensionFile,
-                            host -> {
-                                world.steps.add("override", host);
-                                host.disk.hasSuspensionFile = false;
-                                world.recoveries.stream()
-                                        .filter(recovery ->
-                                                recovery.oldClusterId().equals(host.disk.clusterId))
-                                        .forEach(world.excused::add);
-                            });
+                with("override", host -> host.disk.hasSuspensionFile, host -> {
+                    world.steps.add("override", host);
+                    host.disk.hasSuspensionFile = false;
+                    world.recoveries.stream()
+                            .filter(recovery -> recovery.oldClusterId().equals(host.disk.clusterId))
+                            .forEach(world.excused::add);
+                });
             case 12, 13 -> {
                 hosts.forEach(host -> host.side = random.nextInt(2));
-                world.log(
-                        "partition "
-                                + hosts.stream()
-                                        .filter(host -> host.side == 1)
-                                        .map(host -> host.name)
-                                        .toList());
+                world.log("partition "
+                        + hosts.stream()
+                                .filter(host -> host.side == 1)
+                                .map(host -> host.name)
+                                .toList());
             }
             case 14 -> heal();
             case 15 -> with("add server next to", _ -> hasRoom(), this::addServer);
@@ -196,18 +169,11 @@ final class SimulatedOperator {
             case 18 -> rebuild();
             case 19 -> with("leave", host -> host.process != null, this::leave);
             case 20 ->
-                    with(
-                            "transfer the leadership of",
-                            SimulatedHost::isLeader,
-                            leader -> {
-                                world.steps.add("transfer-leader", leader);
-                                world.raft.transferLeadership(leader);
-                            });
-            case 22, 23 ->
-                    with(
-                            "add two servers next to",
-                            _ -> hosts.size() + 2 <= MAX_HOSTS,
-                            this::addGroup);
+                with("transfer the leadership of", SimulatedHost::isLeader, leader -> {
+                    world.steps.add("transfer-leader", leader);
+                    world.raft.transferLeadership(leader);
+                });
+            case 22, 23 -> with("add two servers next to", _ -> hosts.size() + 2 <= MAX_HOSTS, this::addGroup);
             default -> startStopped();
         }
         world.hasWrites = random.nextInt(3) > 0;
@@ -229,8 +195,7 @@ final class SimulatedOperator {
         hosts.stream().filter(host -> host.process == null).forEach(world::start);
     }
 
-    private void with(
-            String action, Predicate<SimulatedHost> filter, Consumer<SimulatedHost> change) {
+    private void with(String action, Predicate<SimulatedHost> filter, Consumer<SimulatedHost> change) {
         List<SimulatedHost> matching = hosts.stream().filter(filter).toList();
         if (!matching.isEmpty()) {
             SimulatedHost host = matching.get(random.nextInt(matching.size()));
@@ -249,14 +214,8 @@ final class SimulatedOperator {
 
     SimulatedHost add(boolean isServer, List<String> join, int expect) {
         String address = newAddress();
-        var host =
-                new SimulatedHost(
-                        isServer,
-                        (isServer ? "s" : "c") + hostNumber,
-                        world.newId("n"),
-                        address,
-                        join,
-                        expect);
+        var host = new SimulatedHost(
+                isServer, (isServer ? "s" : "c") + hostNumber, world.newId("n"), address, join, expect);
         hosts.add(host);
         return host;
     }
@@ -306,13 +265,14 @@ final class SimulatedOperator {
         if (random.nextInt(4) == 0) {
             return;
         }
-        world.dns = world.dns.stream().map(each -> each.equals(old) ? host.address : each).toList();
+        world.dns = world.dns.stream()
+                .map(each -> each.equals(old) ? host.address : each)
+                .toList();
         for (SimulatedHost other : hosts) {
             if (other.process == null && other.join.contains(old)) {
-                other.join =
-                        other.join.stream()
-                                .map(each -> each.equals(old) ? host.address : each)
-                                .toList();
+                other.join = other.join.stream()
+                        .map(each -> each.equals(old) ? host.address : each)
+                        .toList();
                 other.isRepointed = true;
             }
         }
@@ -332,7 +292,8 @@ final class SimulatedOperator {
 
     private void rebuild() {
         world.log("OPERATOR rebuild all servers");
-        List<SimulatedHost> servers = hosts.stream().filter(host -> host.isServer).toList();
+        List<SimulatedHost> servers =
+                hosts.stream().filter(host -> host.isServer).toList();
         for (SimulatedHost host : servers) {
             wipe(host);
             host.nodeId = world.newId("n");
@@ -362,8 +323,7 @@ final class SimulatedOperator {
     /** Adds a server that joins a host, or one that starts a cluster of its own. */
     private void addServer(SimulatedHost next) {
         boolean isStray = random.nextBoolean();
-        SimulatedHost added =
-                add(true, isStray ? List.of() : List.of(next.address), isStray ? 1 : 0);
+        SimulatedHost added = add(true, isStray ? List.of() : List.of(next.address), isStray ? 1 : 0);
         world.start(added);
         if (isStray && random.nextBoolean()) {
             pause(3);
@@ -384,13 +344,10 @@ final class SimulatedOperator {
     private void repoint(SimulatedHost server) {
         world.dns = List.of(server.address);
         for (SimulatedHost host : hosts) {
-            if (!host.isServer
-                    && !host.join.contains(IdentitySimulation.DNS_NAME)
-                    && !host.join.equals(world.dns)) {
+            if (!host.isServer && !host.join.contains(IdentitySimulation.DNS_NAME) && !host.join.equals(world.dns)) {
                 host.join = world.dns;
                 // A change that is reverted before it has taken effect is no change.
-                host.isRepointed =
-                        !host.isRepointed || !host.join.equals(host.disk.selection.joinAddresses());
+                host.isRepointed = !host.isRepointed || !host.join.equals(host.disk.selection.joinAddresses());
                 restart(host);
             }
         }
@@ -401,10 +358,9 @@ final class SimulatedOperator {
         String raftId = voters.get(random.nextInt(voters.size()));
         Set<String> alive = world.responsive(leader, voters);
         if (VoterChangePlanner.hasQuorumWithout(raftId, Set.copyOf(voters), alive)) {
-            String address =
-                    raftId.equals(leader.disk.raftId)
-                            ? leader.address
-                            : leader.disk.notes.server(raftId).map(Server::address).orElse("-");
+            String address = raftId.equals(leader.disk.raftId)
+                    ? leader.address
+                    : leader.disk.notes.server(raftId).map(Server::address).orElse("-");
             world.steps.add("remove-peer", leader, address);
             if (alive.contains(raftId)) {
                 world.removedNanos.put(raftId, world.now);

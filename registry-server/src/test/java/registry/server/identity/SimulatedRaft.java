@@ -15,15 +15,14 @@ import registry.common.identity.ClusterNotes.Server;
 import registry.server.raft.MemberChange;
 
 /**
- * A model of Raft in which an election and a round of replication are atomic. Like the real
- * transport, it finds a Raft ID at the address in the sender's notes. It fails as soon as a cluster
- * commits an entry that does not extend its committed history. A restored disk image has a history
- * of its own, which must stay separate.
+ * A model of Raft in which an election and a round of replication are atomic. Like the real transport, it finds a Raft
+ * ID at the address in the sender's notes. It fails as soon as a cluster commits an entry that does not extend its
+ * committed history. A restored disk image has a history of its own, which must stay separate.
  */
 final class SimulatedRaft {
     /**
-     * A log entry, which links to its predecessor and carries the configuration that is in effect.
-     * Entries are compared by identity.
+     * A log entry, which links to its predecessor and carries the configuration that is in effect. Entries are compared
+     * by identity.
      */
     static final class Entry {
         final @Nullable Entry previous;
@@ -36,12 +35,7 @@ final class SimulatedRaft {
         private final List<String> voters;
         private final Set<String> learners;
 
-        Entry(
-                @Nullable Entry previous,
-                long term,
-                boolean isWrite,
-                List<String> voters,
-                Set<String> learners) {
+        Entry(@Nullable Entry previous, long term, boolean isWrite, List<String> voters, Set<String> learners) {
             this.previous = previous;
             this.index = previous == null ? 1 : previous.index + 1;
             this.term = term;
@@ -77,12 +71,13 @@ final class SimulatedRaft {
     }
 
     /** Returns the host that responds to a server's Raft messages for a Raft ID. */
-    @Nullable SimulatedHost connect(SimulatedHost from, String raftId) {
+    @Nullable
+    SimulatedHost connect(SimulatedHost from, String raftId) {
         if (raftId.equals(from.disk.raftId)) {
             return from;
         }
-        SimulatedHost to =
-                world.reach(from, from.disk.notes.server(raftId).map(Server::address).orElse(""));
+        SimulatedHost to = world.reach(
+                from, from.disk.notes.server(raftId).map(Server::address).orElse(""));
         return to != null
                         && to.runsRaft()
                         && to.disk.raftId.equals(raftId)
@@ -109,8 +104,7 @@ final class SimulatedRaft {
     /** Makes a leader step down, and lets a voter that it selects campaign first. */
     void transferLeadership(SimulatedHost leader) {
         ClusterView view = requireNonNull(requireNonNull(leader.process).view);
-        List<String> targets =
-                LeaderRules.transferTargets(view, world.responsive(leader, leader.disk.voters()));
+        List<String> targets = LeaderRules.transferTargets(view, world.responsive(leader, leader.disk.voters()));
         if (!targets.isEmpty()) {
             stepDown(leader);
             campaign(requireNonNull(connect(leader, targets.getFirst())));
@@ -155,9 +149,7 @@ final class SimulatedRaft {
     private static boolean isAtLeastAsNew(@Nullable Entry first, @Nullable Entry second) {
         return second == null
                 || (first != null
-                        && (first.term == second.term
-                                ? first.index >= second.index
-                                : first.term > second.term));
+                        && (first.term == second.term ? first.index >= second.index : first.term > second.term));
     }
 
     /** Appends a client's write on a leader. */
@@ -188,26 +180,22 @@ final class SimulatedRaft {
 
     private static boolean hasAlwaysBeenAlone(SimulatedHost.Disk disk) {
         return Stream.iterate(disk.last, Objects::nonNull, entry -> entry.previous)
-                .allMatch(entry ->
-                        entry.voters().equals(List.of(disk.raftId)) && entry.learners().isEmpty());
+                .allMatch(entry -> entry.voters().equals(List.of(disk.raftId))
+                        && entry.learners().isEmpty());
     }
 
     private static boolean leadsAlone(SimulatedHost host) {
         return host.isLeader() && host.disk.voters().size() == 1;
     }
 
-    private void append(
-            SimulatedHost leader, boolean isWrite, List<String> voters, Set<String> learners) {
+    private void append(SimulatedHost leader, boolean isWrite, List<String> voters, Set<String> learners) {
         if (leader.isLeader()) {
-            leader.disk.last =
-                    new Entry(leader.disk.last, leader.disk.term, isWrite, voters, learners);
+            leader.disk.last = new Entry(leader.disk.last, leader.disk.term, isWrite, voters, learners);
             replicate(leader);
         }
     }
 
-    /**
-     * Copies the log to the reachable peers. Commits it if they are a quorum, or else steps down.
-     */
+    /** Copies the log to the reachable peers. Commits it if they are a quorum, or else steps down. */
     private void replicate(SimulatedHost leader) {
         if (!leader.isLeader()) {
             return;
@@ -246,12 +234,9 @@ final class SimulatedRaft {
         if (acknowledged > last.voters().size() / 2) {
             String history = leader.disk.clusterId + (leader.disk.isRestoredImage ? " fork" : "");
             Entry before = committed.put(history, last);
-            world.check(
-                    before == null || last.extendsEntry(before),
-                    "a cluster has two committed histories");
+            world.check(before == null || last.extendsEntry(before), "a cluster has two committed histories");
         }
-        if (acknowledged <= last.voters().size() / 2
-                || !last.voters().contains(leader.disk.raftId)) {
+        if (acknowledged <= last.voters().size() / 2 || !last.voters().contains(leader.disk.raftId)) {
             stepDown(leader);
         }
     }

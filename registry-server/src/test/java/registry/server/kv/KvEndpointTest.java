@@ -17,7 +17,8 @@ import registry.common.identity.MembershipView;
 import registry.server.TestServer;
 
 class KvEndpointTest {
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     private boolean locked(Verb verb, String key, String session) {
         return test.kv(new KvWrite(verb, key, "v".getBytes(UTF_8), 0, 0, session));
@@ -28,8 +29,7 @@ class KvEndpointTest {
         for (String key : new String[] {"\ud83d\ude00", "\uffee", "B", "a"}) {
             test.put(key, "1");
         }
-        assertThat(test.list("GET /v1/kv/", "", "Key", "recurse"))
-                .containsExactly("B", "a", "\uffee", "\ud83d\ude00");
+        assertThat(test.list("GET /v1/kv/", "", "Key", "recurse")).containsExactly("B", "a", "\uffee", "\ud83d\ude00");
     }
 
     @Test
@@ -37,25 +37,16 @@ class KvEndpointTest {
         List.of("/x", "a/1", "a/b/1", "a/b/2", "c").forEach(key -> test.put(key, ""));
 
         assertThat(test.text("GET /v1/kv/", "a/b", "keys")).isEqualTo("[\"a/b/1\",\"a/b/2\"]");
-        assertThat(test.text("GET /v1/kv/", "", "keys", "separator=/"))
-                .isEqualTo("[\"/\",\"a/\",\"c\"]");
-        assertThat(test.text("GET /v1/kv/", "a/", "keys", "seperator=/"))
-                .isEqualTo("[\"a/1\",\"a/b/\"]");
+        assertThat(test.text("GET /v1/kv/", "", "keys", "separator=/")).isEqualTo("[\"/\",\"a/\",\"c\"]");
+        assertThat(test.text("GET /v1/kv/", "a/", "keys", "seperator=/")).isEqualTo("[\"a/1\",\"a/b/\"]");
         assertThat(test.get("GET /v1/kv/", "z", "keys").found()).isFalse();
     }
 
     /** Ignoring one of the two parameters would turn a conditional write into another one. */
     @ParameterizedTest
-    @CsvSource({
-        "PUT, cas, acquire",
-        "PUT, cas, release",
-        "PUT, acquire, release",
-        "DELETE, cas, recurse"
-    })
+    @CsvSource({"PUT, cas, acquire", "PUT, cas, release", "PUT, acquire, release", "DELETE, cas, recurse"})
     void rejectsConflictingParameters(String method, String one, String other) {
-        var request =
-                TestServer.query(
-                        method + " /v1/kv/", "k", 0, Duration.ZERO, one + "=1", other + "=1");
+        var request = TestServer.query(method + " /v1/kv/", "k", 0, Duration.ZERO, one + "=1", other + "=1");
 
         assertThatThrownBy(() -> test.server.call(request))
                 .hasMessageContainingAll("Conflicting flags", one + "=1", other + "=1");
@@ -64,14 +55,12 @@ class KvEndpointTest {
     @Test
     void lockedParameterReturnsOnlyLockedKeys() {
         test.register("{\"Node\":\"n\",\"Address\":\"10.0.0.1\"}");
-        String session =
-                test.createSession(new Session("", "", "n", 0, "", "", List.of(), null, 0, 0));
+        String session = test.createSession(new Session("", "", "n", 0, "", "", List.of(), null, 0, 0));
         test.put("lock/free", "1");
         assertThat(locked(Verb.LOCK, "lock/a", session)).isTrue();
         assertThat(locked(Verb.LOCK, "other", session)).isTrue();
 
-        assertThat(test.list("GET /v1/kv/", "", "Key", "recurse", "locked"))
-                .containsExactly("lock/a", "other");
+        assertThat(test.list("GET /v1/kv/", "", "Key", "recurse", "locked")).containsExactly("lock/a", "other");
         assertThat(test.list("GET /v1/kv/", "lock/", "Key", "recurse", "locked"))
                 .containsExactly("lock/a");
     }

@@ -26,8 +26,8 @@ import registry.server.TestServer;
 import registry.server.txn.TxnEndpoint;
 
 /**
- * Sends random KV writes and transactions while sessions come and go. After each step, the response
- * and all keys must match a model of Consul's rules for check-and-set, locks and lock-delays.
+ * Sends random KV writes and transactions while sessions come and go. After each step, the response and all keys must
+ * match a model of Consul's rules for check-and-set, locks and lock-delays.
  */
 class KvModelTest {
     private static final long SEED = Long.getLong("registry.seed", 1);
@@ -36,19 +36,12 @@ class KvModelTest {
     private static final List<String> WRITES =
             List.of("set", "cas", "lock", "lock", "unlock", "delete", "delete-cas", "delete-tree");
     private static final List<String> READS =
-            List.of(
-                    "get",
-                    "get-or-empty",
-                    "get-tree",
-                    "check-index",
-                    "check-session",
-                    "check-not-exists");
+            List.of("get", "get-or-empty", "get-tree", "check-index", "check-session", "check-not-exists");
 
     /** Stands for the index of the current command, until the server has assigned it. */
     private static final long PENDING = -1;
 
-    private record Entry(
-            String value, long flags, String session, long lockIndex, long created, long modified) {
+    private record Entry(String value, long flags, String session, long lockIndex, long created, long modified) {
         static final Entry ABSENT = new Entry("", 0, "", 0, 0, 0);
 
         Entry committedAt(long index) {
@@ -64,7 +57,9 @@ class KvModelTest {
 
     private record Holder(String id, boolean deletesKeys, boolean hasLockDelay) {}
 
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
+
     private final Random random = new Random(SEED);
     private final List<Holder> sessions = new ArrayList<>();
     private final Set<String> delayedKeys = new HashSet<>();
@@ -89,9 +84,7 @@ class KvModelTest {
                 default -> write(description);
             }
 
-            var response =
-                    test.server.call(
-                            TestServer.query("GET /v1/kv/", "", 0, Duration.ZERO, "recurse"));
+            var response = test.server.call(TestServer.query("GET /v1/kv/", "", 0, Duration.ZERO, "recurse"));
             assertThat(Long.compare(response.index(), index))
                     .as("index, %s", description)
                     .isEqualTo(hasChanged ? 1 : 0);
@@ -123,18 +116,17 @@ class KvModelTest {
     private Holder createSession() {
         boolean deletesKeys = random.nextBoolean();
         boolean hasLockDelay = random.nextBoolean();
-        var session =
-                new Session(
-                        "",
-                        "",
-                        "n",
-                        hasLockDelay ? LOCK_DELAY.toNanos() : 0,
-                        deletesKeys ? "delete" : "release",
-                        "",
-                        List.of(),
-                        null,
-                        0,
-                        0);
+        var session = new Session(
+                "",
+                "",
+                "n",
+                hasLockDelay ? LOCK_DELAY.toNanos() : 0,
+                deletesKeys ? "delete" : "release",
+                "",
+                List.of(),
+                null,
+                0,
+                0);
         return new Holder(test.createSession(session), deletesKeys, hasLockDelay);
     }
 
@@ -158,22 +150,14 @@ class KvModelTest {
     private void write(String description) {
         Txn.Kv op = randomOp(WRITES);
         var verb = KvWrite.Verb.valueOf(op.verb().toUpperCase(Locale.ROOT).replace('-', '_'));
-        var write =
-                new KvWrite(
-                        verb,
-                        op.key(),
-                        op.value(),
-                        verb.isDelete() ? 0 : op.flags(),
-                        op.index(),
-                        op.session());
+        var write = new KvWrite(verb, op.key(), op.value(), verb.isDelete() ? 0 : op.flags(), op.index(), op.session());
         assertThat(test.kv(write)).as("%s: %s", description, op).isEqualTo(apply(op));
     }
 
     private void transact(String description) throws InterruptedException {
-        List<Txn.Kv> ops =
-                Stream.generate(() -> randomOp(random.nextBoolean() ? WRITES : READS))
-                        .limit(random.nextInt(1, 4))
-                        .toList();
+        List<Txn.Kv> ops = Stream.generate(() -> randomOp(random.nextBoolean() ? WRITES : READS))
+                .limit(random.nextInt(1, 4))
+                .toList();
         var before = new TreeMap<>(model);
         var failures = new ArrayList<Integer>();
         var rows = new ArrayList<String>();
@@ -184,8 +168,8 @@ class KvModelTest {
             rows.addAll(rows(ops.get(i)));
         }
 
-        TxnResult result =
-                send(new Txn(ops.stream().map(op -> new Txn.Op(op, null, null, null)).toList()));
+        TxnResult result = send(
+                new Txn(ops.stream().map(op -> new Txn.Op(op, null, null, null)).toList()));
 
         if (failures.isEmpty()) {
             assertThat(result.results())
@@ -203,19 +187,22 @@ class KvModelTest {
     }
 
     private TxnResult send(Txn txn) throws InterruptedException {
-        ServerRequest request =
-                ServerRequest.of(txn.writes() ? TxnEndpoint.APPLY : TxnEndpoint.READ);
-        return Json.read(
-                test.server.call(request.withBody(Json.write(txn))).body(), TxnResult.class);
+        ServerRequest request = ServerRequest.of(txn.writes() ? TxnEndpoint.APPLY : TxnEndpoint.READ);
+        return Json.read(test.server.call(request.withBody(Json.write(txn))).body(), TxnResult.class);
     }
 
     private Txn.Kv randomOp(List<String> verbs) {
         String key = pick(KEYS);
         long current = entry(key).modified();
-        long index =
-                pick(List.of(0L, current, current, Math.max(0, current - 1), current + 1_000_000));
+        long index = pick(List.of(0L, current, current, Math.max(0, current - 1), current + 1_000_000));
         byte[] value = pick(List.of("", "x", "y")).getBytes(UTF_8);
-        return new Txn.Kv(pick(verbs), key, value, random.nextInt(2), index, pick(sessions).id());
+        return new Txn.Kv(
+                pick(verbs),
+                key,
+                value,
+                random.nextInt(2),
+                index,
+                pick(sessions).id());
     }
 
     /** Applies an operation to the model, and returns whether it succeeded. */
@@ -229,9 +216,7 @@ class KvModelTest {
         return switch (op.verb()) {
             case "set" -> put(op, old.session(), old.lockIndex());
             case "cas" -> isCurrent && put(op, old.session(), old.lockIndex());
-            case "lock" ->
-                    (isHolder || isFree)
-                            && put(op, op.session(), old.lockIndex() + (isFree ? 1 : 0));
+            case "lock" -> (isHolder || isFree) && put(op, op.session(), old.lockIndex() + (isFree ? 1 : 0));
             case "unlock" -> isHolder && put(op, "", old.lockIndex());
             case "delete" -> delete(List.of(key));
             case "delete-cas" -> (!exists || isCurrent) && delete(List.of(key));
@@ -245,17 +230,16 @@ class KvModelTest {
         };
     }
 
-    /**
-     * Returns the results of an operation that has just succeeded. Only reads include the value.
-     */
+    /** Returns the results of an operation that has just succeeded. Only reads include the value. */
     private List<String> rows(Txn.Kv op) {
         return switch (op.verb()) {
             case "delete", "delete-cas", "delete-tree", "check-not-exists" -> List.of();
-            case "get", "get-or-empty" -> List.of(op.key() + "=" + entry(op.key()).value());
+            case "get", "get-or-empty" ->
+                List.of(op.key() + "=" + entry(op.key()).value());
             case "get-tree" ->
-                    keysBelow(op.key()).stream()
-                            .map(key -> key + "=" + entry(key).value())
-                            .toList();
+                keysBelow(op.key()).stream()
+                        .map(key -> key + "=" + entry(key).value())
+                        .toList();
             default -> List.of(op.key() + "=");
         };
     }

@@ -40,8 +40,7 @@ class KvOpTest {
         apply(new CatalogOp.Register(Json.read(node, CatalogRegistration.class)));
         long lockDelay = Duration.ofMillis(DELAY_MILLIS).toNanos();
         for (String id : List.of("first", "second")) {
-            var session =
-                    new Session(id, "", "n", lockDelay, "release", "10s", List.of(), null, 0, 0);
+            var session = new Session(id, "", "n", lockDelay, "release", "10s", List.of(), null, 0, 0);
             apply(new SessionOp.Create(session, GRACE_MILLIS));
         }
     }
@@ -67,8 +66,7 @@ class KvOpTest {
     @Test
     void prefixWithoutKeysReportsItsNewestTombstoneOrTheStoreIndex() {
         var random = new Random(1);
-        List<String> names =
-                List.of("a", "a/", "a/a", "a/b", "a/b/", "a/b/c", "a/c", "ab", "b", "b/a");
+        List<String> names = List.of("a", "a/", "a/a", "a/b", "a/b/", "a/b/c", "a/c", "ab", "b", "b/a");
         for (int step = 0; step < 1_000; step++) {
             now += random.nextInt(100);
             apply(new KvOp.Reap(TOMBSTONE_TTL_MILLIS));
@@ -81,17 +79,13 @@ class KvOpTest {
                 long index = KvTable.treeIndex(state, prefix);
                 int keys = KvTable.list(state, prefix).size();
                 int increase = keys == KvTable.list(before, prefix).size() ? 0 : 1;
-                assertThat(index)
-                        .isGreaterThanOrEqualTo(KvTable.treeIndex(before, prefix) + increase);
+                assertThat(index).isGreaterThanOrEqualTo(KvTable.treeIndex(before, prefix) + increase);
                 if (keys == 0) {
-                    long expected =
-                            state.table(KvTable.TOMBSTONES).rows().values().stream()
-                                    .filter(t ->
-                                            t.key().startsWith(prefix)
-                                                    || prefix.startsWith(t.key()))
-                                    .mapToLong(Tombstone::index)
-                                    .max()
-                                    .orElse(KvTable.storeIndex(state));
+                    long expected = state.table(KvTable.TOMBSTONES).rows().values().stream()
+                            .filter(t -> t.key().startsWith(prefix) || prefix.startsWith(t.key()))
+                            .mapToLong(Tombstone::index)
+                            .max()
+                            .orElse(KvTable.storeIndex(state));
                     assertThat(index).as("step %d: %s", step, prefix).isEqualTo(expected);
                 }
             }
@@ -158,8 +152,7 @@ class KvOpTest {
 
         restore(saved);
 
-        assertThat(state.get(SessionTable.SESSIONS, "second").deadline())
-                .isEqualTo(now + GRACE_MILLIS);
+        assertThat(state.get(SessionTable.SESSIONS, "second").deadline()).isEqualTo(now + GRACE_MILLIS);
         assertThat(state.get(KvTable.DELAYS, "k").until()).isEqualTo(now + DELAY_MILLIS);
     }
 
@@ -181,8 +174,7 @@ class KvOpTest {
         new StateCodec(Fsm.TABLES).write(saved, snapshot);
         apply(tx -> {
             try {
-                tx.restore(
-                        new ByteArrayInputStream(snapshot.toByteArray()), KvTable::modifyIndexes);
+                tx.restore(new ByteArrayInputStream(snapshot.toByteArray()), KvTable::modifyIndexes);
                 return true;
             } catch (IOException e) {
                 throw new UncheckedIOException(e);

@@ -19,8 +19,8 @@ class LeaderLoopTest {
     private final AtomicInteger lost = new AtomicInteger();
 
     /**
-     * On a busy host, a server can gain and lose leadership before the leader loop notices that the
-     * server was the leader. The loop must still report the loss.
+     * On a busy host, a server can gain and lose leadership before the leader loop notices that the server was the
+     * leader. The loop must still report the loss.
      */
     @Test
     void reportsLeadershipLossForUnobservedTerm() {
@@ -38,20 +38,14 @@ class LeaderLoopTest {
     void runsEachTaskOnItsOwnScheduleOnlyWhileLeading() {
         List<Long> slow = new ArrayList<>();
         List<Long> failing = new ArrayList<>();
-        var failingTask =
-                new LeaderTask(
-                        "failing",
-                        _ -> {
-                            failing.add(seconds());
-                            throw ApiException.noLeader();
-                        });
-        var slowTask =
-                new LeaderTask(
-                        "slow",
-                        _ -> {
-                            slow.add(seconds());
-                            return Duration.ofSeconds(3);
-                        });
+        var failingTask = new LeaderTask("failing", _ -> {
+            failing.add(seconds());
+            throw ApiException.noLeader();
+        });
+        var slowTask = new LeaderTask("slow", _ -> {
+            slow.add(seconds());
+            return Duration.ofSeconds(3);
+        });
         loop.start(term::get, List.of(failingTask, slowTask), lost::incrementAndGet);
         clock.advance(Duration.ofSeconds(10));
         changeTermAndAdvance(1, 4);

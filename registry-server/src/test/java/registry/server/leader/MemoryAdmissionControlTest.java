@@ -44,43 +44,29 @@ class MemoryAdmissionControlTest {
     private static final String HEAP_FULL_ERROR = "not enough heap memory on server ";
 
     private final StateStore store = new StateStore(new StateWatches(waiters -> {}));
-    private final Fsm fsm =
-            new Fsm(
-                    store,
-                    new VirtualClock(),
-                    () -> {},
-                    () -> {},
-                    line -> {},
-                    HeapMonitor.ofProcess());
+    private final Fsm fsm = new Fsm(store, new VirtualClock(), () -> {}, () -> {}, line -> {}, HeapMonitor.ofProcess());
     private final LocalConsensus consensus = new LocalConsensus(fsm);
 
     private long live = 20 * MB;
-    private final MemoryAdmissionControl limit =
-            new MemoryAdmissionControl(
-                    new LogProposer(consensus, fsm, new VirtualClock()),
-                    store,
-                    consensus,
-                    "id-1",
-                    new HeapMonitor(
-                            40 * MB,
-                            () -> live,
-                            () -> new HeapMonitor.OldGenUsage(live, live),
-                            () -> {},
-                            new VirtualClock()),
-                    fsm::stateBytes,
-                    Features.tables());
+    private final MemoryAdmissionControl limit = new MemoryAdmissionControl(
+            new LogProposer(consensus, fsm, new VirtualClock()),
+            store,
+            consensus,
+            "id-1",
+            new HeapMonitor(
+                    40 * MB, () -> live, () -> new HeapMonitor.OldGenUsage(live, live), () -> {}, new VirtualClock()),
+            fsm::stateBytes,
+            Features.tables());
 
     private static Op<?> register(String json) {
         return new CatalogOp.Register(Json.read(json.getBytes(UTF_8), CatalogRegistration.class));
     }
 
     private static Op<?> service(String id, String status, String output) {
-        return register(
-                """
+        return register("""
                 {"Node": "n", "Address": "10.0.0.1", "Service": {"ID": "%s", "Service": "web"},
                  "Checks": [{"CheckID": "%s", "Name": "up", "ServiceID": "%s", "Status": "%s", "Output": "%s"}]}
-                """
-                        .formatted(id, id, id, status, output));
+                """.formatted(id, id, id, status, output));
     }
 
     private static Op<?> write(KvWrite.Verb verb, String key, int bytes) {
@@ -97,8 +83,7 @@ class MemoryAdmissionControlTest {
     }
 
     private static Op<?> session(String id) {
-        return new SessionOp.Create(
-                new Session(id, "", "n", 0, "release", "", List.of(), null, 0, 0), 0);
+        return new SessionOp.Create(new Session(id, "", "n", 0, "release", "", List.of(), null, 0, 0), 0);
     }
 
     @BeforeEach
@@ -160,9 +145,7 @@ class MemoryAdmissionControlTest {
     void reservesMemoryForRegistrations() {
         live = 26 * MB;
         limit.propose(set("new", 700_000));
-        assertRejected(
-                set("newer", 700_000),
-                "\"n1\": delete data, add memory, or raise REGISTRY_HEAP if");
+        assertRejected(set("newer", 700_000), "\"n1\": delete data, add memory, or raise REGISTRY_HEAP if");
         limit.propose(service("web2", "passing", ""));
         limit.propose(register("{\"Node\": \"m\", \"Address\": \"10.0.0.2\"}"));
         // There is no room for another large key, but a client can still delete and rewrite the
@@ -176,9 +159,7 @@ class MemoryAdmissionControlTest {
 
     private void addPeer(Map<String, ServerStatus.Heap> reports) {
         consensus.setHeaps(
-                List.of(
-                        consensus.peers().getFirst(),
-                        new Consensus.Peer("id-2", "n2", "127.0.0.2:8300", false, true)),
+                List.of(consensus.peers().getFirst(), new Consensus.Peer("id-2", "n2", "127.0.0.2:8300", false, true)),
                 reports);
     }
 
@@ -234,10 +215,7 @@ class MemoryAdmissionControlTest {
         var archive = new ByteArrayOutputStream();
         limit.propose(set("key", 9_000_000));
         SnapshotArchive.write(
-                new ArchiveInfo("", 1, 1, SnapshotArchive.VERSION, "", "", ""),
-                store.current(),
-                Fsm.TABLES,
-                archive);
+                new ArchiveInfo("", 1, 1, SnapshotArchive.VERSION, "", "", ""), store.current(), Fsm.TABLES, archive);
         limit.propose(new RestoreOp.Stage("r", 0, archive.toByteArray()));
         live = 29 * MB;
         assertThatThrownBy(() -> limit.propose(new RestoreOp.Commit("r", 1)))
@@ -259,11 +237,9 @@ class MemoryAdmissionControlTest {
     }
 
     private static Op<?> namelessQuery(String id, int bytes) {
-        String json =
-                """
+        String json = """
                 {"ID": "%s", "Name": "", "Session": "%s", "Service": {"Service": "web", "Tags": ["%s"]}}
-                """
-                        .formatted(id, SESSION, "x".repeat(bytes));
+                """.formatted(id, SESSION, "x".repeat(bytes));
         return new QueryOp.Create(Json.read(json.getBytes(UTF_8), PreparedQuery.class));
     }
 }

@@ -19,7 +19,8 @@ import registry.server.health.summary.HealthSummaryEndpoint;
 
 /** Tests how the catalog and the health summary treat members of another cluster. */
 class CatalogMembersTest {
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     @BeforeEach
     void joinCluster() {
@@ -51,14 +52,9 @@ class CatalogMembersTest {
         awaitWakeUp().untilAsserted(() -> assertThat(nodes()).contains("web"));
         assertThat(nodes()).doesNotContain("stray", "stray-client", "undecided");
         awaitWakeUp()
-                .untilAsserted(() ->
-                        assertThat(test.text(HealthSummaryEndpoint.SUMMARY.name(), ""))
-                                .startsWith("{\"State\":\"down\"")
-                                .contains(
-                                        "Two clusters",
-                                        "stray (10.0.0.1)",
-                                        "stray-client (10.0.0.1)",
-                                        "registry leave"));
+                .untilAsserted(() -> assertThat(test.text(HealthSummaryEndpoint.SUMMARY.name(), ""))
+                        .startsWith("{\"State\":\"down\"")
+                        .contains("Two clusters", "stray (10.0.0.1)", "stray-client (10.0.0.1)", "registry leave"));
     }
 
     @ParameterizedTest

@@ -28,9 +28,8 @@ import registry.server.state.State;
 import registry.server.state.Tx;
 
 /**
- * Applies the commands that a host's agents and the leader propose, in random order, while the host
- * fails, returns, is renamed and is reinstalled, and snapshots are restored. After each command,
- * the catalog must match a model.
+ * Applies the commands that a host's agents and the leader propose, in random order, while the host fails, returns, is
+ * renamed and is reinstalled, and snapshots are restored. After each command, the catalog must match a model.
  */
 class NodeOwnershipTest {
     private State state;
@@ -105,12 +104,11 @@ class NodeOwnershipTest {
     }
 
     private void report(String status, String output) {
-        HealthCheck check =
-                HealthCheck.of(c -> {
-                    c.checkId = "disk";
-                    c.status = status;
-                    c.output = output;
-                });
+        HealthCheck check = HealthCheck.of(c -> {
+            c.checkId = "disk";
+            c.status = status;
+            c.output = output;
+        });
         register(null, List.of(check));
     }
 
@@ -167,13 +165,12 @@ class NodeOwnershipTest {
             }
             default -> {
                 String service = "web" + random.nextInt(3);
-                HealthCheck check =
-                        HealthCheck.of(c -> {
-                            c.checkId = service;
-                            c.serviceId = service;
-                            c.status = HealthCheck.PASSING;
-                            c.output = "result " + step;
-                        });
+                HealthCheck check = HealthCheck.of(c -> {
+                    c.checkId = service;
+                    c.serviceId = service;
+                    c.status = HealthCheck.PASSING;
+                    c.output = "result " + step;
+                });
                 register(NodeService.of(service, service, List.of(), null, 80), List.of(check));
                 owned.add(service);
                 confirmed.add(service);
@@ -213,8 +210,7 @@ class NodeOwnershipTest {
 
     /** Creates a session that depends on a service's check, but not on serfHealth. */
     private void createSession(String checkId) {
-        var session =
-                new Session("s", "", name, 0, Session.RELEASE, "", List.of(checkId), null, 1, 1);
+        var session = new Session("s", "", name, 0, Session.RELEASE, "", List.of(checkId), null, 1, 1);
         apply(new PutSession(session));
         hasSession = true;
     }
@@ -231,7 +227,8 @@ class NodeOwnershipTest {
     private record RestoreChecks() implements Op<Boolean> {
         @Override
         public Boolean apply(Tx tx) {
-            for (HealthCheck check : List.copyOf(tx.table(CatalogTable.CHECKS).rows().values())) {
+            for (HealthCheck check :
+                    List.copyOf(tx.table(CatalogTable.CHECKS).rows().values())) {
                 tx.put(CatalogTable.CHECKS, check.with(c -> c.modifyIndex = tx.index()));
             }
             return true;
@@ -259,10 +256,7 @@ class NodeOwnershipTest {
 
     private Set<String> services(boolean passingOnly) {
         Set<String> services = new HashSet<>();
-        state.table(CatalogTable.INSTANCES)
-                .rows()
-                .values()
-                .forEach(each -> services.add(each.id()));
+        state.table(CatalogTable.INSTANCES).rows().values().forEach(each -> services.add(each.id()));
         services.removeIf(service -> passingOnly && !isPassing(service));
         return services;
     }

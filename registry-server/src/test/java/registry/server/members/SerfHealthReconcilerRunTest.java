@@ -45,8 +45,8 @@ import registry.server.state.StateWatches;
 import registry.server.state.Tx;
 
 /**
- * Calls the reconciler one run at a time, to test its deadlines and the state that it keeps between
- * runs. {@link SerfHealthReconcilerTest} tests it as a task of a server.
+ * Calls the reconciler one run at a time, to test its deadlines and the state that it keeps between runs.
+ * {@link SerfHealthReconcilerTest} tests it as a task of a server.
  */
 class SerfHealthReconcilerRunTest {
     private static final Duration SECOND = Duration.ofSeconds(1);
@@ -54,8 +54,7 @@ class SerfHealthReconcilerRunTest {
     private final InlineClock clock = new InlineClock();
     private final FakeMembers gossip = new FakeMembers();
     private final StateStore store = new StateStore(new StateWatches(_ -> {}));
-    private final CatalogEndpoint catalog =
-            new CatalogEndpoint(this::apply, new RegistrationValidator("dc1", _ -> ""));
+    private final CatalogEndpoint catalog = new CatalogEndpoint(this::apply, new RegistrationValidator("dc1", _ -> ""));
 
     private SerfHealthReconciler reconciler;
     private long term = 1;
@@ -70,21 +69,12 @@ class SerfHealthReconcilerRunTest {
     }
 
     private void startTerm(FailureTimeouts timeouts, Duration reconnectTimeout) {
-        var fsm =
-                new Fsm(
-                        store,
-                        clock,
-                        () -> {},
-                        () -> {},
-                        Assertions::fail,
-                        HeapMonitor.ofProcess());
+        var fsm = new Fsm(store, clock, () -> {}, () -> {}, Assertions::fail, HeapMonitor.ofProcess());
         var acl = AclConfig.enabledWith(DefaultPolicy.DENY).withTrustedMembers(true);
         var consensus = new LocalConsensus(fsm);
         consensus.setClusterId("ours");
         var members = new CatalogMembers(gossip, store, consensus, acl, "n1", timeouts, clock);
-        reconciler =
-                new SerfHealthReconciler(
-                        store, catalog, members, "n1", reconnectTimeout, timeouts, clock);
+        reconciler = new SerfHealthReconciler(store, catalog, members, "n1", reconnectTimeout, timeouts, clock);
         member("n2", 2, ALIVE);
         runAfter(Duration.ofDays(1));
     }
@@ -292,7 +282,9 @@ class SerfHealthReconcilerRunTest {
             gossip.put("n2", "10.0.0.2", port, ALIVE, id(2));
             runAfter(SECOND);
 
-            assertThat(CatalogTable.instance(store.current(), "n2", "consul").service().port())
+            assertThat(CatalogTable.instance(store.current(), "n2", "consul")
+                            .service()
+                            .port())
                     .isEqualTo(port);
         }
     }

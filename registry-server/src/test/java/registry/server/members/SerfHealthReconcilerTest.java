@@ -21,7 +21,8 @@ import registry.server.acl.AclTables;
 class SerfHealthReconcilerTest {
     private static final String NODE_ID = "11111111-2222-3333-4444-555555555501";
 
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     @BeforeEach
     void registerServer() {
@@ -34,9 +35,8 @@ class SerfHealthReconcilerTest {
     }
 
     /**
-     * Deposes the leader and waits until no task of its term is running. Such a task would act on
-     * changes that are meant for the next term. The leader loop fails blocked queries after its
-     * last task has returned.
+     * Deposes the leader and waits until no task of its term is running. Such a task would act on changes that are
+     * meant for the next term. The leader loop fails blocked queries after its last task has returned.
      */
     private void deposeAndAwaitEndOfTasks() {
         test.put("unchanged", "");
@@ -71,8 +71,7 @@ class SerfHealthReconcilerTest {
 
     @Test
     void deregistersConsulServiceOfServerThatBecameClient() {
-        test.register(
-                """
+        test.register("""
                 {"Node":"n3","Address":"10.0.0.3","Service":{"Service":"consul"}}\
                 """);
         test.members.put("n3", "10.0.0.3", 0, MembershipView.State.ALIVE);
@@ -101,8 +100,7 @@ class SerfHealthReconcilerTest {
 
     @Test
     void preservesTaggedAddressesAndMetadata() {
-        test.register(
-                """
+        test.register("""
                 {"Node":"n2","Address":"10.0.0.2","TaggedAddresses":{"lan":"10.0.0.2"},
                  "NodeMeta":{"os":"linux"}}\
                 """);
@@ -143,8 +141,7 @@ class SerfHealthReconcilerTest {
 
     @ParameterizedTest
     @CsvSource({"NOT_FOUND, 6", "AGENT_DOWN, 10", "OTHER_CLUSTER, 60"})
-    void unknownNodeTurnsCriticalWhenProbesTimeOutAndIsRemovedLater(
-            ProbeResult result, int timeout) {
+    void unknownNodeTurnsCriticalWhenProbesTimeOutAndIsRemovedLater(ProbeResult result, int timeout) {
         restartWithoutMember(result);
         advanceClockAndAwaitProbe(timeout - 1);
         assertThat(health("n2")).contains("\"passing\"");
@@ -169,9 +166,8 @@ class SerfHealthReconcilerTest {
     }
 
     /**
-     * A server that was partitioned may still list the other members as failed or left. If it
-     * becomes the leader, it must probe such a member before it changes the member's entry in the
-     * catalog.
+     * A server that was partitioned may still list the other members as failed or left. If it becomes the leader, it
+     * must probe such a member before it changes the member's entry in the catalog.
      */
     @ParameterizedTest
     @EnumSource(names = {"FAILED", "LEFT"})
@@ -193,28 +189,24 @@ class SerfHealthReconcilerTest {
     }
 
     /**
-     * An agent can register without being a gossip member, for example after {@code force-leave
-     * -prune}. Its failure must still be detected.
+     * An agent can register without being a gossip member, for example after {@code force-leave -prune}. Its failure
+     * must still be detected.
      */
     @Test
     void nodeThatItsAgentRegistersOutsideOfGossipTurnsCriticalWhenAgentDies() {
-        test.registerAsAgent(
-                """
+        test.registerAsAgent("""
                 {"Node":"n2","Address":"10.0.0.2","ID":"%s","Service":{"ID":"web","Service":"web"}}\
-                """
-                        .formatted(NODE_ID));
+                """.formatted(NODE_ID));
         awaitWakeUp().until(() -> test.members.probes("n2") > 0);
 
         advanceClockAndAwaitProbe(6);
 
-        awaitWakeUp()
-                .until(() -> test.text("GET /v1/health/service/", "web").contains("\"critical\""));
+        awaitWakeUp().until(() -> test.text("GET /v1/health/service/", "web").contains("\"critical\""));
     }
 
     @Test
     void externalNodeWithIdGetsNoSerfHealth() {
-        test.register(
-                "{\"Node\":\"n2\",\"Address\":\"10.0.0.2\",\"ID\":\"%s\"}".formatted(NODE_ID));
+        test.register("{\"Node\":\"n2\",\"Address\":\"10.0.0.2\",\"ID\":\"%s\"}".formatted(NODE_ID));
         assertThat(health("n2")).isEqualTo("[]");
     }
 
@@ -237,15 +229,13 @@ class SerfHealthReconcilerTest {
         awaitWakeUp().until(() -> health("n2").contains("\"critical\""));
 
         test.deregister("{\"Node\":\"n2\"}");
-        test.register(
-                """
+        test.register("""
                 {"Node":"n2","Address":"10.0.0.2","Service":{"Service":"db"}}\
                 """);
         if (gossipState.equals("reaped")) {
             test.members.forget("n2");
         } else {
-            test.members.put(
-                    "n2", "10.0.0.2", 0, MembershipView.State.valueOf(gossipState), NODE_ID);
+            test.members.put("n2", "10.0.0.2", 0, MembershipView.State.valueOf(gossipState), NODE_ID);
         }
         // The second registration shows that the run that made the first one has finished.
         for (String node : List.of("n3", "n4")) {
@@ -313,21 +303,18 @@ class SerfHealthReconcilerTest {
     }
 
     /**
-     * A stale node ID in the catalog must be replaced with the member's ID. IDs become stale if
-     * hosts are reinstalled and an earlier snapshot is then restored. The members inherit no
-     * services.
+     * A stale node ID in the catalog must be replaced with the member's ID. IDs become stale if hosts are reinstalled
+     * and an earlier snapshot is then restored. The members inherit no services.
      */
     @Test
     void replacesStaleNodeIdWithMemberId() {
         String first = "11111111-2222-3333-4444-555555555502";
         String second = "11111111-2222-3333-4444-555555555503";
         for (String each : new String[] {"n2 " + first, "n3 " + second}) {
-            test.register(
-                    """
+            test.register("""
                     {"Node":"%s","Address":"10.0.0.2","ID":"%s","Checks":[{"CheckID":"serfHealth","Status":"passing"}],
                      "Service":{"ID":"web","Service":"web"}}\
-                    """
-                            .formatted((Object[]) each.split(" ")));
+                    """.formatted((Object[]) each.split(" ")));
         }
         // One member has a new ID. The other has an ID that previously belonged to a node with a
         // different name.
@@ -348,8 +335,7 @@ class SerfHealthReconcilerTest {
     void reinstalledAgentWithTheSameNodeIdInheritsNothing(boolean hasFailed) {
         announce("10.0.0.2", MembershipView.State.ALIVE, "first");
         awaitWakeUp().until(() -> AclTables.boundTo(test.state(), "n2") != null);
-        test.register(
-                """
+        test.register("""
                 {"Node":"n2","SkipNodeUpdate":true,"Service":{"Service":"web"}}\
                 """);
         test.write("PUT /v1/session/create", "", Map.of("Node", "n2", "NodeChecks", List.of()));
@@ -375,12 +361,7 @@ class SerfHealthReconcilerTest {
 
         test.members.forget("n2");
         test.members.put(
-                "n3",
-                "10.0.0.9",
-                0,
-                MembershipView.State.ALIVE,
-                NODE_ID,
-                Map.of(MembershipView.NODE_TOKEN, "first"));
+                "n3", "10.0.0.9", 0, MembershipView.State.ALIVE, NODE_ID, Map.of(MembershipView.NODE_TOKEN, "first"));
         awaitWakeUp().until(() -> health("n3").contains("\"passing\""));
         assertThat(test.text("GET /v1/catalog/node/", "n2")).isEqualTo("null");
     }
@@ -390,10 +371,7 @@ class SerfHealthReconcilerTest {
     void renamesRestartedNodeWithoutMarkingItCritical() {
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, NODE_ID);
         awaitWakeUp().until(() -> health("n2").contains("\"passing\""));
-        test.write(
-                "PUT /v1/session/create",
-                "",
-                Map.of("Node", "n2", "NodeChecks", List.of("serfHealth")));
+        test.write("PUT /v1/session/create", "", Map.of("Node", "n2", "NodeChecks", List.of("serfHealth")));
 
         synchronized (test.members) {
             // At the start of a term, the leader would wait for a probe.
@@ -410,7 +388,6 @@ class SerfHealthReconcilerTest {
     }
 
     private void announce(String address, MembershipView.State state, String tokenDigest) {
-        test.members.put(
-                "n2", address, 0, state, NODE_ID, Map.of(MembershipView.NODE_TOKEN, tokenDigest));
+        test.members.put("n2", address, 0, state, NODE_ID, Map.of(MembershipView.NODE_TOKEN, tokenDigest));
     }
 }

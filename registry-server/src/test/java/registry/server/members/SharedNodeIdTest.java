@@ -73,7 +73,9 @@ class SharedNodeIdTest {
             for (int step = 0; step < 20; step++) {
                 trace.add(act(site, random, copies.get(random.nextInt(2))));
                 site.reconcile(1);
-                assertThat(site.index()).as("writes with seed %d: %s", seed, trace).isEqualTo(index);
+                assertThat(site.index())
+                        .as("writes with seed %d: %s", seed, trace)
+                        .isEqualTo(index);
             }
 
             site.gossip.respondToProbes(ORIGINAL.name(), ProbeResult.NOT_FOUND);
@@ -82,14 +84,18 @@ class SharedNodeIdTest {
             site.reconcile(10);
             copies.forEach(site::sync);
             assertThat(site.owner()).as("owner with seed %d: %s", seed, trace).isIn("a", "z");
-            assertThat(site.sessions()).as("sessions with seed %d: %s", seed, trace).isEmpty();
+            assertThat(site.sessions())
+                    .as("sessions with seed %d: %s", seed, trace)
+                    .isEmpty();
 
             site.reconcile(1);
             index = site.index();
             site.list(ORIGINAL, ALIVE);
             site.reconcile(3);
             assertThat(site.sync(ORIGINAL)).isFalse();
-            assertThat(site.index()).as("writes after the return with seed %d: %s", seed, trace).isEqualTo(index);
+            assertThat(site.index())
+                    .as("writes after the return with seed %d: %s", seed, trace)
+                    .isEqualTo(index);
         }
     }
 
@@ -159,8 +165,11 @@ class SharedNodeIdTest {
                 site.reconcile(1);
             }
 
-            assertThat(site.owner()).as("%s, by agent: %b", situation, isByAgent).isEqualTo(owner);
-            assertThat(CatalogTable.instance(site.store.current(), owner, "web")).isNotNull();
+            assertThat(site.owner())
+                    .as("%s, by agent: %b", situation, isByAgent)
+                    .isEqualTo(owner);
+            assertThat(CatalogTable.instance(site.store.current(), owner, "web"))
+                    .isNotNull();
             assertThat(site.sessions()).hasSize(1);
         }
     }
@@ -293,7 +302,8 @@ class SharedNodeIdTest {
         }
 
         List<SessionRow> sessions() {
-            return List.copyOf(store.current().table(SessionTable.SESSIONS).rows().values());
+            return List.copyOf(
+                    store.current().table(SessionTable.SESSIONS).rows().values());
         }
 
         <R> R apply(Op<R> op) {

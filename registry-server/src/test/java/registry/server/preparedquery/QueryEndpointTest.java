@@ -17,32 +17,27 @@ import registry.server.TestRoutes;
 import registry.server.TestServer;
 
 class QueryEndpointTest {
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     @BeforeEach
     void registerInstances() {
-        register(
-                "q1", "10.0.0.1", "pq", "\"Tags\":[\"a\",\"B\"],\"Meta\":{\"m\":\"1\"}", "passing");
+        register("q1", "10.0.0.1", "pq", "\"Tags\":[\"a\",\"B\"],\"Meta\":{\"m\":\"1\"}", "passing");
         register("q2", "10.0.0.2", "pq", "\"Tags\":[\"a\"]", "warning");
         register("q3", "10.0.0.3", "pq", "\"Tags\":[\"a\"]", "critical");
     }
 
     private void register(String node, String address, String service, String more, String status) {
-        test.register(
-                """
+        test.register("""
                 {"Node":"%s","Address":"%s","NodeMeta":{"rack":"%s"},
                  "Service":{"ID":"%s-1","Service":"%s","Port":1,%s},
                  "Checks":[{"Name":"s","CheckID":"s-%s","ServiceID":"%s-1","Status":"%s"}]}\
-                """
-                        .formatted(
-                                node, address, node, service, service, more, node, service,
-                                status));
+                """.formatted(node, address, node, service, service, more, node, service, status));
     }
 
     private String apply(String method, String id, String json) {
         return TestServer.write(
-                test.server,
-                ServerRequest.of(TestRoutes.named(method), id).withBody(json.getBytes(UTF_8)));
+                test.server, ServerRequest.of(TestRoutes.named(method), id).withBody(json.getBytes(UTF_8)));
     }
 
     private String create(String json) {
@@ -69,7 +64,9 @@ class QueryEndpointTest {
     }
 
     private String explained(String name) {
-        return Json.tree(test.get("GET /v1/query/*/explain", name).body()).path("Query").toString();
+        return Json.tree(test.get("GET /v1/query/*/explain", name).body())
+                .path("Query")
+                .toString();
     }
 
     @Test
@@ -102,16 +99,13 @@ class QueryEndpointTest {
     @Test
     void rejectsNameThatAliasesQueryId() {
         String id = create("q", "");
-        assertThatThrownBy(() -> create(id, ""))
-                .hasMessage("name '" + id + "' aliases an existing query ID");
+        assertThatThrownBy(() -> create(id, "")).hasMessage("name '" + id + "' aliases an existing query ID");
     }
 
     @Test
     void deletesQueryWhenSessionIsInvalidated() {
-        String session =
-                test.createSession(Json.read("{\"Node\":\"q1\"}".getBytes(UTF_8), Session.class));
-        String id =
-                create("{\"Session\":\"%s\",\"Service\":{\"Service\":\"pq\"}}".formatted(session));
+        String session = test.createSession(Json.read("{\"Node\":\"q1\"}".getBytes(UTF_8), Session.class));
+        String id = create("{\"Session\":\"%s\",\"Service\":{\"Service\":\"pq\"}}".formatted(session));
         create("q", "");
         assertThat(found(id)).hasSize(2);
         var waiting = test.startBlockingQuery("GET /v1/query", "", test.index("GET /v1/query", ""));
@@ -119,10 +113,7 @@ class QueryEndpointTest {
         assertThat(new String(TestServer.get(waiting).body(), UTF_8)).doesNotContain(id);
         assertThatThrownBy(() -> run(id)).hasRootCauseMessage("Query not found");
         assertThat(run("q")).hasSize(1);
-        assertThatThrownBy(() ->
-                        create(
-                                "{\"Session\":\"%s\",\"Service\":{\"Service\":\"pq\"}}"
-                                        .formatted(session)))
+        assertThatThrownBy(() -> create("{\"Session\":\"%s\",\"Service\":{\"Service\":\"pq\"}}".formatted(session)))
                 .hasMessage("invalid session \"" + session + "\"");
     }
 

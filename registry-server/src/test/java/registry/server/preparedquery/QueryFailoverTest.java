@@ -22,21 +22,19 @@ import registry.rpc.TokenContext;
 import registry.server.TestServer;
 import registry.server.config.AclConfig;
 
-/**
- * Tests failover to three remote datacenters: one with the service, one without it, and one that is
- * unreachable.
- */
+/** Tests failover to three remote datacenters: one with the service, one without it, and one that is unreachable. */
 class QueryFailoverTest {
-    @AutoClose private final TestServer local = new TestServer();
-    @AutoClose private final TestServer empty = new TestServer();
-    @AutoClose private final TestServer full = new TestServer();
+    @AutoClose
+    private final TestServer local = new TestServer();
 
-    private final ServerClient server =
-            new QueryFailover(
-                    local.server,
-                    local.server::preparedQuery,
-                    () -> List.of("empty", "full", "away"),
-                    this::servers);
+    @AutoClose
+    private final TestServer empty = new TestServer();
+
+    @AutoClose
+    private final TestServer full = new TestServer();
+
+    private final ServerClient server = new QueryFailover(
+            local.server, local.server::preparedQuery, () -> List.of("empty", "full", "away"), this::servers);
 
     private ServerClient servers(String datacenter) {
         return switch (datacenter) {
@@ -54,15 +52,12 @@ class QueryFailoverTest {
     }
 
     private JsonNode run(String failover) throws InterruptedException {
-        full.register(
-                """
+        full.register("""
                 {"Node":"far","Address":"10.0.0.1","Service":{"Service":"web","Tags":["a"]}}\
                 """);
-        String query =
-                """
+        String query = """
                 {"Name":"q","Service":{"Service":"web","Tags":["a"],"Failover":%s},"DNS":{"TTL":"7s"}}\
-                """
-                        .formatted(failover);
+                """.formatted(failover);
         local.server.call(ServerRequest.of(QueryEndpoint.CREATE).withBody(query.getBytes(UTF_8)));
         ServerRequest execution = ServerRequest.of(QueryEndpoint.EXECUTE, "q");
         return Json.tree(server.call(execution).body());
@@ -82,8 +77,7 @@ class QueryFailoverTest {
                 "{\"Targets\":[{\"Datacenter\":\"full\"}]}            | 1 | 1",
                 "{}                                               | 0 | 0"
             })
-    void queriesDatacentersInConfiguredOrder(
-            String failover, int expectedFailovers, int expectedInstances)
+    void queriesDatacentersInConfiguredOrder(String failover, int expectedFailovers, int expectedInstances)
             throws InterruptedException {
         JsonNode response = run(failover);
         assertThat(response.path("Failovers").asInt()).isEqualTo(expectedFailovers);
@@ -94,8 +88,7 @@ class QueryFailoverTest {
 
     @Test
     void skipsFailoverWhenLocalInstanceExists() throws InterruptedException {
-        local.register(
-                """
+        local.register("""
                 {"Node":"near","Address":"10.0.0.2","Service":{"Service":"web","Tags":["a"]}}\
                 """);
         JsonNode response = run("{\"NearestN\":2}");
@@ -107,34 +100,23 @@ class QueryFailoverTest {
     @ParameterizedTest
     @CsvSource({"root, '', 1", "root, other, 1", "'', root, 1", "'', '', 0", "other, root, 0"})
     void otherDatacenterReceivesStoredTokenOrElseCallersToken(
-            String stored, String caller, int expectedInstances, @TempDir Path dataDir)
-            throws InterruptedException {
+            String stored, String caller, int expectedInstances, @TempDir Path dataDir) throws InterruptedException {
         var acl = AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement("root");
         try (var remote = new TestServer(dataDir, acl)) {
             String web = "{\"Node\":\"far\",\"Address\":\"x\",\"Service\":{\"Service\":\"web\"}}";
-            await().ignoreExceptions()
-                    .until(() -> TokenContext.as("root", () -> remote.register(web)));
-            String template =
-                    """
+            await().ignoreExceptions().until(() -> TokenContext.as("root", () -> remote.register(web)));
+            String template = """
                     {"Name":"q-","Token":"%s","Template":{"Type":"name_prefix_match"},
                      "Service":{"Service":"${name.suffix}","Failover":{"NearestN":1}}}
-                    """
-                            .formatted(stored);
-            local.server.call(
-                    ServerRequest.of(QueryEndpoint.CREATE).withBody(template.getBytes(UTF_8)));
-            var failover =
-                    new QueryFailover(
-                            local.server,
-                            local.server::preparedQuery,
-                            () -> List.of("remote"),
-                            _ -> remote.server);
+                    """.formatted(stored);
+            local.server.call(ServerRequest.of(QueryEndpoint.CREATE).withBody(template.getBytes(UTF_8)));
+            var failover = new QueryFailover(
+                    local.server, local.server::preparedQuery, () -> List.of("remote"), _ -> remote.server);
 
-            byte[] body =
-                    failover.call(
-                                    ServerRequest.of(QueryEndpoint.EXECUTE, "q-web")
-                                            .withToken(caller)
-                                            .streamed(true))
-                            .body();
+            byte[] body = failover.call(ServerRequest.of(QueryEndpoint.EXECUTE, "q-web")
+                            .withToken(caller)
+                            .streamed(true))
+                    .body();
 
             assertThat(Json.tree(body).path("Nodes")).hasSize(expectedInstances);
             assertThat(new String(body, UTF_8)).doesNotContain("root", "other");

@@ -16,9 +16,8 @@ import registry.api.json.Json;
 
 class QueryTemplateTest {
     private static PreparedQuery query(String name, String template, String service) {
-        String json =
-                "{\"Name\":\"%s\",\"Template\":{\"Type\":\"name_prefix_match\"%s},\"Service\":{%s}}"
-                        .formatted(name, template, service);
+        String json = "{\"Name\":\"%s\",\"Template\":{\"Type\":\"name_prefix_match\"%s},\"Service\":{%s}}"
+                .formatted(name, template, service);
         return Json.read(json.getBytes(UTF_8), PreparedQuery.class);
     }
 
@@ -47,29 +46,23 @@ class QueryTemplateTest {
                 "a$b|a$b",
             })
     void interpolatesVariables(String text, String filled) {
-        assertThat(
-                        render(
-                                        "geo-",
-                                        ",\"Regexp\":\"([a-z]+)-([0-9]+)$\"",
-                                        "\"Service\":\"%s\"".formatted(text),
-                                        "Geo-db-1")
-                                .service())
+        assertThat(render(
+                                "geo-",
+                                ",\"Regexp\":\"([a-z]+)-([0-9]+)$\"",
+                                "\"Service\":\"%s\"".formatted(text),
+                                "Geo-db-1")
+                        .service())
                 .isEqualTo(filled);
     }
 
     @Test
     void interpolatesEveryStringField() {
-        PreparedQuery.ServiceQuery filled =
-                render(
-                        "p-",
-                        "",
-                        """
+        PreparedQuery.ServiceQuery filled = render("p-", "", """
                         "Service":"s","Near":"${name.suffix}","Tags":["${name.suffix}","!x"],
                         "NodeMeta":{"k":"${name.suffix}"},"ServiceMeta":{"k":"${name.suffix}"},
                         "IgnoreCheckIDs":["${name.suffix}"],
                         "Failover":{"Datacenters":["${name.suffix}"]}\
-                        """,
-                        "p-v");
+                        """, "p-v");
         assertThat(filled.near()).isEqualTo("v");
         assertThat(filled.tags()).containsExactly("v", "!x");
         assertThat(filled.nodeMeta()).containsEntry("k", "v");
@@ -96,8 +89,7 @@ class QueryTemplateTest {
                 "${match(99999999999)}|Bad format '${match(99999999999)}' in Service.Tags[0]: unknown variable \"match(99999999999)\", expected name.full, name.prefix, name.suffix, match(N) or agent.segment",
             })
     void rejectsInvalidVariables(String text, String expectedError) {
-        PreparedQuery query =
-                query("p-", "", "\"Service\":\"s\",\"Tags\":[\"%s\"]".formatted(text));
+        PreparedQuery query = query("p-", "", "\"Service\":\"s\",\"Tags\":[\"%s\"]".formatted(text));
         assertThatThrownBy(() -> QueryTemplate.compile(query))
                 .hasMessage("failed compiling template: " + expectedError);
     }
@@ -106,10 +98,8 @@ class QueryTemplateTest {
     void rejectsInvalidOrOversizedRegexp() {
         PreparedQuery query = query("p-", ",\"Regexp\":\"a(\"", "\"Service\":\"s\"");
         assertThatThrownBy(() -> QueryTemplate.compile(query))
-                .hasMessageStartingWith(
-                        "failed compiling template: Bad Regexp: error parsing regexp: ");
-        PreparedQuery large =
-                query("p-", ",\"Regexp\":\"((a{100}){100}){100}\"", "\"Service\":\"s\"");
+                .hasMessageStartingWith("failed compiling template: Bad Regexp: error parsing regexp: ");
+        PreparedQuery large = query("p-", ",\"Regexp\":\"((a{100}){100}){100}\"", "\"Service\":\"s\"");
         assertThatThrownBy(() -> QueryTemplate.compile(large)).hasMessageContaining("too large");
     }
 
@@ -117,13 +107,14 @@ class QueryTemplateTest {
     @Test
     void matchingTakesLinearTime() {
         QueryTemplate queryTemplate =
-                QueryTemplate.compile(
-                        query("", ",\"Regexp\":\"^(a|a?)+$\"", "\"Service\":\"${match(0)}.\""));
+                QueryTemplate.compile(query("", ",\"Regexp\":\"^(a|a?)+$\"", "\"Service\":\"${match(0)}.\""));
         Assertions.assertTimeoutPreemptively(
                 WAIT_TIMEOUT,
-                () ->
-                        assertThat(queryTemplate.render("a".repeat(254) + "b").service().service())
-                                .isEqualTo("."));
+                () -> assertThat(queryTemplate
+                                .render("a".repeat(254) + "b")
+                                .service()
+                                .service())
+                        .isEqualTo("."));
     }
 
     @Test

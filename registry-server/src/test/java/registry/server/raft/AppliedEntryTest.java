@@ -23,23 +23,20 @@ class AppliedEntryTest {
         "11, 4, true", "11, 5, false", "11, 6, false",
         "10, 0, false"
     })
-    void detectsConflictInEveryKindOfRequestOfACurrentLeader(
-            long index, long term, boolean conflicts) {
+    void detectsConflictInEveryKindOfRequestOfACurrentLeader(long index, long term, boolean conflicts) {
         var append = AppendEntriesRequest.newBuilder().setTerm(LEADER_TERM);
-        var snapshot =
-                SnapshotMeta.newBuilder().setLastIncludedIndex(index).setLastIncludedTerm(term);
-        List<Message> requests =
-                List.of(
-                        append.clone().setPrevLogIndex(index).setPrevLogTerm(term).buildPartial(),
-                        append.clone()
-                                .setPrevLogIndex(index - 2)
-                                .addEntries(EntryMeta.getDefaultInstance())
-                                .addEntries(EntryMeta.newBuilder().setTerm(term).buildPartial())
-                                .buildPartial(),
-                        InstallSnapshotRequest.newBuilder()
-                                .setTerm(LEADER_TERM)
-                                .setMeta(snapshot)
-                                .buildPartial());
+        var snapshot = SnapshotMeta.newBuilder().setLastIncludedIndex(index).setLastIncludedTerm(term);
+        List<Message> requests = List.of(
+                append.clone().setPrevLogIndex(index).setPrevLogTerm(term).buildPartial(),
+                append.clone()
+                        .setPrevLogIndex(index - 2)
+                        .addEntries(EntryMeta.getDefaultInstance())
+                        .addEntries(EntryMeta.newBuilder().setTerm(term).buildPartial())
+                        .buildPartial(),
+                InstallSnapshotRequest.newBuilder()
+                        .setTerm(LEADER_TERM)
+                        .setMeta(snapshot)
+                        .buildPartial());
 
         for (Message request : requests) {
             assertThat(APPLIED.conflictWith(request, LEADER_TERM).isPresent())

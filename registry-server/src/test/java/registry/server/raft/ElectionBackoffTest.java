@@ -11,10 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
-/**
- * Tests the backoff that keeps elections on overloaded hosts from interrupting each other
- * indefinitely.
- */
+/** Tests the backoff that keeps elections on overloaded hosts from interrupting each other indefinitely. */
 class ElectionBackoffTest {
     private final ElectionBackoff electionBackoff = new ElectionBackoff(1_000);
     private final long now = System.nanoTime();
@@ -82,21 +79,20 @@ class ElectionBackoffTest {
         Timer otherNodeTimer = timers.getElectionTimer(false, "JRaft-ElectionTimer-<b>");
         assertThat(RaftTimers.factor("<b>")).isEqualTo(1);
         // Repeat the measurement if a busy host delays the timer.
-        await().untilAsserted(
-                        () -> assertThat(measureDelayMillis(otherNodeTimer, 200)).isLessThan(800));
+        await().untilAsserted(() ->
+                assertThat(measureDelayMillis(otherNodeTimer, 200)).isLessThan(800));
     }
 
     /**
-     * JRaft's quorum check makes a leader step down after one election timeout without a quorum.
-     * The timer must postpone this check until the registered condition is true.
+     * JRaft's quorum check makes a leader step down after one election timeout without a quorum. The timer must
+     * postpone this check until the registered condition is true.
      */
     @Test
     void postponesQuorumCheckUntilConditionHolds() throws Exception {
         var checks = new AtomicInteger();
         RaftTimers.register("<c>", 1_000, () -> checks.incrementAndGet() == 4);
         try {
-            Timer stepDownTimer =
-                    new RaftTimers().getStepDownTimer(false, "JRaft-StepDownTimer-<c>");
+            Timer stepDownTimer = new RaftTimers().getStepDownTimer(false, "JRaft-StepDownTimer-<c>");
             assertThat(measureDelayMillis(stepDownTimer, 50)).isGreaterThanOrEqualTo(200);
             assertThat(checks).hasValue(4);
         } finally {

@@ -23,9 +23,7 @@ class JraftInternalsTest {
             var isChecked = new AtomicBoolean();
 
             RaftTimers.register(
-                    new NodeId(JraftOptions.GROUP, self).toString(),
-                    1_000,
-                    () -> isChecked.getAndSet(true));
+                    new NodeId(JraftOptions.GROUP, self).toString(), 1_000, () -> isChecked.getAndSet(true));
 
             await().untilTrue(isChecked);
         }
@@ -33,10 +31,7 @@ class JraftInternalsTest {
 
     @Test
     void followerReadsElectionTimeoutForEachLeaderCheck() {
-        JavaMethod check =
-                new ClassFileImporter()
-                        .importClass(NodeImpl.class)
-                        .getMethod("isCurrentLeaderValid");
+        JavaMethod check = new ClassFileImporter().importClass(NodeImpl.class).getMethod("isCurrentLeaderValid");
 
         assertThat(check.getMethodCallsFromSelf())
                 .anyMatch(call -> call.getName().equals("getElectionTimeoutMs"));

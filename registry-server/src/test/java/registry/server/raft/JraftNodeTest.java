@@ -37,7 +37,8 @@ import registry.server.storage.RowBackups;
 import registry.server.storage.TornStore;
 
 class JraftNodeTest {
-    @TempDir Path tmp;
+    @TempDir
+    Path tmp;
 
     @Test
     void acknowledgedCommandsSurviveRestart() throws IOException {
@@ -46,7 +47,9 @@ class JraftNodeTest {
         try (TestServer server = TestServer.open(tmp)) {
             term = server.stateMachine.leadingTerm();
             for (int i = 0; i < 100; i++) {
-                indexes.add(server.consensus.propose(RecordingStateMachine.command(i, 10)).join());
+                indexes.add(server.consensus
+                        .propose(RecordingStateMachine.command(i, 10))
+                        .join());
             }
             assertThat(server.stateMachine.events()).containsExactly("leading 1 after 0");
             assertThat(server.consensus.members().leaderId())
@@ -56,15 +59,14 @@ class JraftNodeTest {
                 .isSorted()
                 .doesNotHaveDuplicates();
         try (TestServer server = TestServer.open(tmp)) {
-            assertThat(server.stateMachine.numbers()).isEqualTo(LongStream.range(0, 100).toArray());
+            assertThat(server.stateMachine.numbers())
+                    .isEqualTo(LongStream.range(0, 100).toArray());
             assertThat(server.stateMachine.lastIndex()).isEqualTo(indexes.getLast());
             assertThat(server.stateMachine.events())
                     .containsExactly("leading " + (term + 1) + " after " + indexes.getLast());
-            assertThat(
-                            (long)
-                                    server.consensus
-                                            .propose(RecordingStateMachine.command(100, 10))
-                                            .join())
+            assertThat((long) server.consensus
+                            .propose(RecordingStateMachine.command(100, 10))
+                            .join())
                     .isGreaterThan((long) indexes.getLast());
         }
     }
@@ -94,9 +96,7 @@ class JraftNodeTest {
                     .containsEntry("num_peers", "0")
                     .containsEntry("term", "1");
             assertThat(server.consensus.members().peers())
-                    .containsExactly(
-                            new Consensus.Peer(
-                                    server.consensus.stats().get("raft_id"), "", "", true, true));
+                    .containsExactly(new Consensus.Peer(server.consensus.stats().get("raft_id"), "", "", true, true));
         }
     }
 
@@ -151,9 +151,8 @@ class JraftNodeTest {
         }
         assertThatThrownBy(() -> TestServer.open(tmp))
                 .isInstanceOf(IOException.class)
-                .hasMessageMatching(
-                        "the Raft log starts at entry \\d+, but no valid snapshot covers the "
-                                + "earlier entries; damaged snapshots: \\[.*\\.snapshot, .*\\.snapshot]");
+                .hasMessageMatching("the Raft log starts at entry \\d+, but no valid snapshot covers the "
+                        + "earlier entries; damaged snapshots: \\[.*\\.snapshot, .*\\.snapshot]");
     }
 
     @Test
@@ -162,9 +161,7 @@ class JraftNodeTest {
             write(server, 0, 10);
         }
         try (NodeStore store = NodeStore.open(tmp)) {
-            store.write(
-                    batch -> batch.delete(store.family(NodeStore.META), "raft_id".getBytes(UTF_8)),
-                    true);
+            store.write(batch -> batch.delete(store.family(NodeStore.META), "raft_id".getBytes(UTF_8)), true);
         }
         assertThatThrownBy(() -> TestServer.open(tmp))
                 .isInstanceOf(IOException.class)
@@ -172,8 +169,8 @@ class JraftNodeTest {
     }
 
     /**
-     * The Raft ID must be durable as soon as it is generated, because other servers may include it
-     * in their bootstrap votes from then on.
+     * The Raft ID must be durable as soon as it is generated, because other servers may include it in their bootstrap
+     * votes from then on.
      */
     @Test
     void persistsRaftIdOnFirstStart() throws IOException {
@@ -187,8 +184,8 @@ class JraftNodeTest {
     }
 
     /**
-     * The cluster ID and the existence of peers must be backed up, because they are needed to
-     * repair a damaged database.
+     * The cluster ID and the existence of peers must be backed up, because they are needed to repair a damaged
+     * database.
      */
     @Test
     void backsUpClusterIdAndWhetherThereArePeers() throws IOException {
@@ -209,17 +206,15 @@ class JraftNodeTest {
         }
         try (NodeStore store = NodeStore.open(tmp)) {
             store.write(
-                    batch ->
-                            batch.delete(
-                                    store.family(NodeStore.LOG),
-                                    ByteBuffer.allocate(8).putLong(5).array()),
+                    batch -> batch.delete(
+                            store.family(NodeStore.LOG),
+                            ByteBuffer.allocate(8).putLong(5).array()),
                     true);
         }
         assertThatThrownBy(() -> TestServer.open(tmp))
                 .isInstanceOf(IOException.class)
-                .hasMessageStartingWith(
-                        "entry 5 of the Raft log is damaged: the entry is missing, and the next"
-                                + " entry has index 6");
+                .hasMessageStartingWith("entry 5 of the Raft log is damaged: the entry is missing, and the next"
+                        + " entry has index 6");
     }
 
     @Test
@@ -235,9 +230,8 @@ class JraftNodeTest {
     }
 
     /**
-     * An idle server with a small state must take a snapshot before the log reaches the usual
-     * threshold. Otherwise, a restart after a crash would replay a log that is many times larger
-     * than the state.
+     * An idle server with a small state must take a snapshot before the log reaches the usual threshold. Otherwise, a
+     * restart after a crash would replay a log that is many times larger than the state.
      */
     @Test
     void snapshotsSmallStateWhenIdle() throws IOException {
@@ -268,8 +262,7 @@ class JraftNodeTest {
         }
         assertThat(snapshots()).hasSize(1);
         try (TestServer server = TestServer.open(tmp)) {
-            assertThat(server.stateMachine.events().getFirst())
-                    .isEqualTo("load " + server.stateMachine.lastIndex());
+            assertThat(server.stateMachine.events().getFirst()).isEqualTo("load " + server.stateMachine.lastIndex());
             assertThat(server.stateMachine.numbers()).hasSize(5000);
         }
     }
@@ -279,25 +272,22 @@ class JraftNodeTest {
         CountDownLatch gate = new CountDownLatch(1);
         RecordingStateMachine stateMachine = new RecordingStateMachine();
         try (NodeStore store = NodeStore.open(tmp);
-                JraftNode consensus =
-                        SoleVoter.start(
-                                store,
-                                TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
-                                new GatedStateMachine(stateMachine, gate))) {
+                JraftNode consensus = SoleVoter.start(
+                        store,
+                        TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
+                        new GatedStateMachine(stateMachine, gate))) {
             await().until(consensus::isReadyLeader);
             List<CompletableFuture<Object>> proposals = new ArrayList<>();
             for (int i = 0; i < 6000; i++) {
                 proposals.add(consensus.propose(RecordingStateMachine.command(i, 0)));
             }
-            List<CompletableFuture<Object>> rejected =
-                    proposals.stream().filter(CompletableFuture::isCompletedExceptionally).toList();
+            List<CompletableFuture<Object>> rejected = proposals.stream()
+                    .filter(CompletableFuture::isCompletedExceptionally)
+                    .toList();
             assertThat(rejected).hasSizeBetween(1000, 6000 - 4000);
-            assertThat(rejected)
-                    .allSatisfy(future -> assertThat(kind(future)).isEqualTo(Kind.OVERLOADED));
+            assertThat(rejected).allSatisfy(future -> assertThat(kind(future)).isEqualTo(Kind.OVERLOADED));
             gate.countDown();
-            proposals.stream()
-                    .filter(future -> !rejected.contains(future))
-                    .forEach(CompletableFuture::join);
+            proposals.stream().filter(future -> !rejected.contains(future)).forEach(CompletableFuture::join);
             assertThat(stateMachine.numbers()).hasSize(6000 - rejected.size());
             consensus.propose(RecordingStateMachine.command(6000, 0)).join();
         }
@@ -306,25 +296,20 @@ class JraftNodeTest {
     @Test
     void byteLimitHoldsAfterCommandLimitWasExceeded() throws Exception {
         Semaphore permits = new Semaphore(0);
-        StateMachine gated =
-                new GatedStateMachine(new RecordingStateMachine(), new CountDownLatch(0)) {
-                    @Override
-                    public Object apply(long index, byte[] command) {
-                        permits.acquireUninterruptibly();
-                        return super.apply(index, command);
-                    }
-                };
+        StateMachine gated = new GatedStateMachine(new RecordingStateMachine(), new CountDownLatch(0)) {
+            @Override
+            public Object apply(long index, byte[] command) {
+                permits.acquireUninterruptibly();
+                return super.apply(index, command);
+            }
+        };
         try (NodeStore store = NodeStore.open(tmp);
                 JraftNode consensus =
-                        SoleVoter.start(
-                                store, TestServer.config(tmp, TestServer.SNAPSHOT_BYTES), gated)) {
+                        SoleVoter.start(store, TestServer.config(tmp, TestServer.SNAPSHOT_BYTES), gated)) {
             await().until(consensus::isReadyLeader);
             byte[] large = RecordingStateMachine.command(0, 200_000);
             List<CompletableFuture<Object>> accepted =
-                    proposeAll(
-                            consensus,
-                            RecordingStateMachine.command(0, 0),
-                            JraftOptions.MAX_PENDING_COMMANDS);
+                    proposeAll(consensus, RecordingStateMachine.command(0, 0), JraftOptions.MAX_PENDING_COMMANDS);
             accepted.addAll(proposeAll(consensus, large, 400));
             permits.release(accepted.size());
             accepted.forEach(CompletableFuture::join);
@@ -337,8 +322,7 @@ class JraftNodeTest {
     }
 
     /** Proposes a command repeatedly and returns the proposals that were not rejected. */
-    private static List<CompletableFuture<Object>> proposeAll(
-            JraftNode consensus, byte[] command, int count) {
+    private static List<CompletableFuture<Object>> proposeAll(JraftNode consensus, byte[] command, int count) {
         List<CompletableFuture<Object>> proposals = new ArrayList<>();
         for (int i = 0; i < count; i++) {
             proposals.add(consensus.propose(command));
@@ -363,19 +347,18 @@ class JraftNodeTest {
             assertThat(server.consensus.stats()).containsEntry("state", "Shutdown");
         }
         await().until(() -> proposals.stream().allMatch(CompletableFuture::isDone));
-        long acknowledged =
-                proposals.stream().filter(future -> !future.isCompletedExceptionally()).count();
+        long acknowledged = proposals.stream()
+                .filter(future -> !future.isCompletedExceptionally())
+                .count();
         // A command that is applied during shutdown may still be reported with an unknown outcome.
         assertThat(acknowledged).isLessThanOrEqualTo(applied);
         assertThat(proposals.stream().filter(CompletableFuture::isCompletedExceptionally))
-                .allSatisfy(future ->
-                        assertThat(kind(future))
-                                .isIn(Kind.UNKNOWN, Kind.NO_LEADER, Kind.OVERLOADED));
+                .allSatisfy(future -> assertThat(kind(future)).isIn(Kind.UNKNOWN, Kind.NO_LEADER, Kind.OVERLOADED));
     }
 
     /**
-     * A new leader must not serve reads until it has applied the entries of earlier terms. Until
-     * then, its state may lack writes that the previous leader acknowledged.
+     * A new leader must not serve reads until it has applied the entries of earlier terms. Until then, its state may
+     * lack writes that the previous leader acknowledged.
      */
     @Test
     void leaderIsReadyOnlyAfterApplyingEarlierTerms() throws Exception {
@@ -385,11 +368,10 @@ class JraftNodeTest {
         CountDownLatch gate = new CountDownLatch(1);
         RecordingStateMachine stateMachine = new RecordingStateMachine();
         try (NodeStore store = NodeStore.open(tmp);
-                JraftNode consensus =
-                        SoleVoter.start(
-                                store,
-                                TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
-                                new GatedStateMachine(stateMachine, gate))) {
+                JraftNode consensus = SoleVoter.start(
+                        store,
+                        TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
+                        new GatedStateMachine(stateMachine, gate))) {
             await().until(consensus::isLeader);
             CompletableFuture<Void> read = consensus.readIndex();
             try {
@@ -408,13 +390,12 @@ class JraftNodeTest {
     void haltsWithoutAcknowledgingWhenDiskWriteFails() throws Exception {
         RecordingStateMachine stateMachine = new RecordingStateMachine();
         try (TornStore store = TornStore.open(tmp);
-                JraftNode consensus =
-                        SoleVoter.start(
-                                TestServer.soleVoterStorage(store, tmp),
-                                TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
-                                stateMachine,
-                                (reason, cause) -> {},
-                                new RaftListener() {})) {
+                JraftNode consensus = SoleVoter.start(
+                        TestServer.soleVoterStorage(store, tmp),
+                        TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
+                        stateMachine,
+                        (reason, cause) -> {},
+                        new RaftListener() {})) {
             await().until(consensus::isReadyLeader);
             consensus.propose(RecordingStateMachine.command(1, 0)).join();
             store.setDiskBehavior((row, sync) -> {
@@ -431,32 +412,30 @@ class JraftNodeTest {
     void notifiesListenerOfElectionsAndCommits() throws IOException {
         List<String> events = new CopyOnWriteArrayList<>();
         AtomicLong commitNanos = new AtomicLong();
-        RaftListener listener =
-                new RaftListener() {
-                    @Override
-                    public void committed(long nanos) {
-                        events.add("committed");
-                        commitNanos.set(nanos);
-                    }
+        RaftListener listener = new RaftListener() {
+            @Override
+            public void committed(long nanos) {
+                events.add("committed");
+                commitNanos.set(nanos);
+            }
 
-                    @Override
-                    public void electionStarted() {
-                        events.add("started");
-                    }
+            @Override
+            public void electionStarted() {
+                events.add("started");
+            }
 
-                    @Override
-                    public void electionWon() {
-                        events.add("won");
-                    }
-                };
+            @Override
+            public void electionWon() {
+                events.add("won");
+            }
+        };
         try (NodeStore store = NodeStore.open(tmp);
-                JraftNode consensus =
-                        SoleVoter.start(
-                                TestServer.soleVoterStorage(store, tmp),
-                                TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
-                                new RecordingStateMachine(),
-                                (reason, cause) -> {},
-                                listener)) {
+                JraftNode consensus = SoleVoter.start(
+                        TestServer.soleVoterStorage(store, tmp),
+                        TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
+                        new RecordingStateMachine(),
+                        (reason, cause) -> {},
+                        listener)) {
             await().until(consensus::isReadyLeader);
             long startNanos = System.nanoTime();
             consensus.propose(RecordingStateMachine.command(1, 0)).join();
@@ -468,33 +447,28 @@ class JraftNodeTest {
     @Test
     void haltsWhenStateMachineThrows() throws IOException {
         AtomicReference<String> stopped = new AtomicReference<>();
-        StateMachine broken =
-                new GatedStateMachine(new RecordingStateMachine(), new CountDownLatch(0)) {
-                    @Override
-                    public Object apply(long index, byte[] command) {
-                        if (ByteBuffer.wrap(command).getLong() == 2) {
-                            throw new IllegalStateException("version 9");
-                        }
-                        return super.apply(index, command);
-                    }
-                };
+        StateMachine broken = new GatedStateMachine(new RecordingStateMachine(), new CountDownLatch(0)) {
+            @Override
+            public Object apply(long index, byte[] command) {
+                if (ByteBuffer.wrap(command).getLong() == 2) {
+                    throw new IllegalStateException("version 9");
+                }
+                return super.apply(index, command);
+            }
+        };
         try (NodeStore store = NodeStore.open(tmp);
-                JraftNode consensus =
-                        SoleVoter.start(
-                                TestServer.soleVoterStorage(store, tmp),
-                                TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
-                                broken,
-                                (reason, cause) ->
-                                        stopped.compareAndSet(
-                                                null, reason + ": " + cause.getMessage()),
-                                new RaftListener() {})) {
+                JraftNode consensus = SoleVoter.start(
+                        TestServer.soleVoterStorage(store, tmp),
+                        TestServer.config(tmp, TestServer.SNAPSHOT_BYTES),
+                        broken,
+                        (reason, cause) -> stopped.compareAndSet(null, reason + ": " + cause.getMessage()),
+                        new RaftListener() {})) {
             await().until(consensus::isReadyLeader);
-            Object index = consensus.propose(RecordingStateMachine.command(1, 0)).join();
+            Object index =
+                    consensus.propose(RecordingStateMachine.command(1, 0)).join();
             assertThat(kind(consensus.propose(RecordingStateMachine.command(2, 0))))
                     .isEqualTo(Kind.UNKNOWN);
-            assertThat(stopped.get())
-                    .isEqualTo(
-                            "failed to apply Raft log entry " + ((long) index + 1) + ": version 9");
+            assertThat(stopped.get()).isEqualTo("failed to apply Raft log entry " + ((long) index + 1) + ": version 9");
         }
     }
 
@@ -505,7 +479,9 @@ class JraftNodeTest {
             first = server.consensus.stats().get("raft_id");
         }
         try (TestServer server = TestServer.open(tmp.resolve("b"))) {
-            assertThat(server.consensus.stats().get("raft_id")).isNotEqualTo(first).hasSize(32);
+            assertThat(server.consensus.stats().get("raft_id"))
+                    .isNotEqualTo(first)
+                    .hasSize(32);
         }
         try (TestServer server = TestServer.open(tmp.resolve("a"))) {
             assertThat(server.consensus.stats()).containsEntry("raft_id", first);
@@ -514,20 +490,17 @@ class JraftNodeTest {
 
     @Test
     void reportsUnknownOutcomeUnlessCommandNeverEnteredLog() {
-        assertThat(Proposal.toApiException(new Status(RaftError.EPERM, "Is not leader.")).kind())
+        assertThat(Proposal.toApiException(new Status(RaftError.EPERM, "Is not leader."))
+                        .kind())
                 .isEqualTo(Kind.NO_LEADER);
-        assertThat(
-                        Proposal.toApiException(new Status(RaftError.EPERM, "Leader stepped down"))
-                                .kind())
+        assertThat(Proposal.toApiException(new Status(RaftError.EPERM, "Leader stepped down"))
+                        .kind())
                 .isEqualTo(Kind.UNKNOWN);
-        assertThat(
-                        Proposal.toApiException(
-                                        new Status(RaftError.EBUSY, "Node x log manager is busy."))
-                                .kind())
+        assertThat(Proposal.toApiException(new Status(RaftError.EBUSY, "Node x log manager is busy."))
+                        .kind())
                 .isEqualTo(Kind.OVERLOADED);
-        assertThat(
-                        Proposal.toApiException(new Status(RaftError.EIO, "Corrupted LogStorage"))
-                                .kind())
+        assertThat(Proposal.toApiException(new Status(RaftError.EIO, "Corrupted LogStorage"))
+                        .kind())
                 .isEqualTo(Kind.UNKNOWN);
     }
 
@@ -584,13 +557,12 @@ class JraftNodeTest {
     }
 
     /**
-     * Writes commands and waits for a snapshot with an index above {@code from}. Without the wait,
-     * a delayed snapshot could also cover later writes, which would result in fewer snapshots.
+     * Writes commands and waits for a snapshot with an index above {@code from}. Without the wait, a delayed snapshot
+     * could also cover later writes, which would result in fewer snapshots.
      */
     private static void writeAndAwaitSnapshot(TestServer server, int from, int to) {
         write(server, from, to);
-        await().until(() ->
-                Long.parseLong(server.consensus.stats().get("last_snapshot_index")) > from);
+        await().until(() -> Long.parseLong(server.consensus.stats().get("last_snapshot_index")) > from);
     }
 
     private static Kind kind(CompletableFuture<?> future) {
@@ -598,7 +570,10 @@ class JraftNodeTest {
             future.join();
             throw new AssertionError("acknowledged");
         } catch (CompletionException e) {
-            return assertThat(e.getCause()).asInstanceOf(type(ApiException.class)).actual().kind();
+            return assertThat(e.getCause())
+                    .asInstanceOf(type(ApiException.class))
+                    .actual()
+                    .kind();
         }
     }
 
@@ -612,7 +587,9 @@ class JraftNodeTest {
     /** Returns the snapshot files, oldest first. */
     private List<Path> snapshots() throws IOException {
         try (var files = Files.list(tmp.resolve("snapshots"))) {
-            return files.filter(file -> file.toString().endsWith(".snapshot")).sorted().toList();
+            return files.filter(file -> file.toString().endsWith(".snapshot"))
+                    .sorted()
+                    .toList();
         }
     }
 
@@ -629,14 +606,13 @@ class JraftNodeTest {
         }
     }
 
-    /**
-     * Returns the total size of the files in a directory tree. Files that are deleted concurrently
-     * count as empty.
-     */
+    /** Returns the total size of the files in a directory tree. Files that are deleted concurrently count as empty. */
     private static long bytesBelow(Path dir) {
         File[] files = dir.toFile().listFiles();
         return files == null
                 ? dir.toFile().length()
-                : Arrays.stream(files).mapToLong(file -> bytesBelow(file.toPath())).sum();
+                : Arrays.stream(files)
+                        .mapToLong(file -> bytesBelow(file.toPath()))
+                        .sum();
     }
 }

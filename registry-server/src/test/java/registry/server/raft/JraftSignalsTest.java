@@ -8,8 +8,8 @@ import registry.common.os.SignalHandler;
 
 class JraftSignalsTest {
     /**
-     * JRaft's SIGUSR2 handler must not stay installed. Profilers send SIGUSR2 to take samples, and
-     * the handler would write files into the working directory for each sample.
+     * JRaft's SIGUSR2 handler must not stay installed. Profilers send SIGUSR2 to take samples, and the handler would
+     * write files into the working directory for each sample.
      */
     @Test
     @Tag("verify")

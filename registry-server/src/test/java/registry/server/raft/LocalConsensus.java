@@ -11,8 +11,8 @@ import registry.api.ApiException;
 import registry.common.identity.ServerStatus;
 
 /**
- * A single-node {@link Consensus} that has no log. By default, it is the leader and applies each
- * command immediately on the calling thread.
+ * A single-node {@link Consensus} that has no log. By default, it is the leader and applies each command immediately on
+ * the calling thread.
  */
 public final class LocalConsensus extends StubConsensus {
     private static final Peer SELF = new Peer("id-1", "n1", "127.0.0.1:8300", true, true);
@@ -33,8 +33,8 @@ public final class LocalConsensus extends StubConsensus {
     }
 
     /**
-     * Returns a factory to pass to a server's constructor. The factory stores the instance that it
-     * creates in {@code into[0]}.
+     * Returns a factory to pass to a server's constructor. The factory stores the instance that it creates in
+     * {@code into[0]}.
      */
     public static Function<StateMachine, Consensus> into(LocalConsensus[] into) {
         return stateMachine -> into[0] = new LocalConsensus(stateMachine);
@@ -58,8 +58,8 @@ public final class LocalConsensus extends StubConsensus {
     }
 
     /**
-     * Holds all further proposals uncommitted until {@code resume} is called, which simulates a
-     * server with a hung disk.
+     * Holds all further proposals uncommitted until {@code resume} is called, which simulates a server with a hung
+     * disk.
      */
     public synchronized void stall() {
         stalled = true;
@@ -148,9 +148,7 @@ public final class LocalConsensus extends StubConsensus {
 
     @Override
     public List<FollowerProgress> progress() {
-        return leading
-                ? List.of(new FollowerProgress(SELF.id(), SELF, true, 0, term, index()))
-                : List.of();
+        return leading ? List.of(new FollowerProgress(SELF.id(), SELF, true, 0, term, index())) : List.of();
     }
 
     @Override
@@ -199,8 +197,8 @@ public final class LocalConsensus extends StubConsensus {
     }
 
     /**
-     * Simulates a membership change that is still in progress. {@link #withoutNewMembers} runs
-     * {@code change} before it runs its own action.
+     * Simulates a membership change that is still in progress. {@link #withoutNewMembers} runs {@code change} before it
+     * runs its own action.
      */
     public void setRunningMembershipChange(Runnable change) {
         membershipChange = change;

@@ -51,7 +51,8 @@ import registry.testsupport.FileSyncs;
 class RaftClusterTest {
     private static final int MAX_ATTEMPTS = 10;
 
-    @TempDir Path tmp;
+    @TempDir
+    Path tmp;
 
     private final Map<String, InetSocketAddress> addresses = new ConcurrentHashMap<>();
     private final Map<String, Member> members = new LinkedHashMap<>();
@@ -69,7 +70,8 @@ class RaftClusterTest {
         for (String name : names) {
             members.put(name, new Member(name));
         }
-        List<String> raftIds = members.values().stream().map(member -> member.raftId).toList();
+        List<String> raftIds =
+                members.values().stream().map(member -> member.raftId).toList();
         for (Member member : members.values()) {
             member.start(raftIds);
         }
@@ -91,17 +93,13 @@ class RaftClusterTest {
             assertThat(member.stateMachine.numbers()).isEqualTo(leader.stateMachine.numbers());
         }
         await().untilAsserted(() -> {
-            List<Member> leaders =
-                    members.values().stream()
-                            .filter(member -> member.consensus.isReadyLeader())
-                            .toList();
+            List<Member> leaders = members.values().stream()
+                    .filter(member -> member.consensus.isReadyLeader())
+                    .toList();
             assertThat(leaders).hasSize(1);
             assertThat(members.values())
                     .allMatch(member ->
-                            member.consensus
-                                    .members()
-                                    .leaderId()
-                                    .equals(Optional.of(leaders.getFirst().raftId)));
+                            member.consensus.members().leaderId().equals(Optional.of(leaders.getFirst().raftId)));
         });
     }
 
@@ -122,15 +120,12 @@ class RaftClusterTest {
                     follower.open();
                     follower.start(List.of());
                 }
-                Member newLeader =
-                        await().until(
-                                        () ->
-                                                followers.stream()
-                                                        .filter(member ->
-                                                                member.consensus.isLeader())
-                                                        .findAny(),
-                                        Optional::isPresent)
-                                .orElseThrow();
+                Member newLeader = await().until(
+                                () -> followers.stream()
+                                        .filter(member -> member.consensus.isLeader())
+                                        .findAny(),
+                                Optional::isPresent)
+                        .orElseThrow();
 
                 assertThat(newLeader.consensus.propose(RecordingStateMachine.command(1, 0)))
                         .failsWithin(Duration.ZERO)
@@ -195,9 +190,8 @@ class RaftClusterTest {
         await().until(() -> followers.getFirst().stateMachine.numbers().length == 5);
 
         leader.stop();
-        await().until(() ->
-                followers.stream()
-                        .allMatch(member -> member.consensus.members().leaderId().isEmpty()));
+        await().until(() -> followers.stream()
+                .allMatch(member -> member.consensus.members().leaderId().isEmpty()));
         await().during(2, SECONDS)
                 .atMost(20, SECONDS)
                 .until(() -> followers.stream().noneMatch(member -> member.consensus.isLeader()));
@@ -212,10 +206,7 @@ class RaftClusterTest {
         assertThat(members.values()).allMatch(member -> member.quorumMillis < 20_000);
     }
 
-    /**
-     * The first election must start without waiting for the election timeout, which this test sets
-     * to one minute.
-     */
+    /** The first election must start without waiting for the election timeout, which this test sets to one minute. */
     @Test
     void newClusterElectsLeaderWithoutElectionTimeout() throws IOException {
         stopAll();
@@ -223,10 +214,7 @@ class RaftClusterTest {
         electionTimeoutMillis = 60_000;
         bootstrap(List.of("m1", "m2", "m3"));
 
-        awaitWakeUp()
-                .until(() ->
-                        members.values().stream()
-                                .anyMatch(member -> member.consensus.isReadyLeader()));
+        awaitWakeUp().until(() -> members.values().stream().anyMatch(member -> member.consensus.isReadyLeader()));
     }
 
     @Test
@@ -238,12 +226,10 @@ class RaftClusterTest {
             read(follower);
             assertThat(follower.stateMachine.numbers()).hasSizeGreaterThanOrEqualTo(i + 1);
         }
-        await().until(() ->
-                members.values().stream()
-                        .filter(member -> !member.consensus.isLeader())
-                        .map(member ->
-                                member.consensus.propose(RecordingStateMachine.command(1, 1)))
-                        .allMatch(CompletableFuture::isCompletedExceptionally));
+        await().until(() -> members.values().stream()
+                .filter(member -> !member.consensus.isLeader())
+                .map(member -> member.consensus.propose(RecordingStateMachine.command(1, 1)))
+                .allMatch(CompletableFuture::isCompletedExceptionally));
     }
 
     @Test
@@ -271,13 +257,10 @@ class RaftClusterTest {
         writeWithSnapshots(leader, 100, 3100);
         await().until(() -> Long.parseLong(leader.consensus.stats().get("first_log_index")) > 200);
         behind.open();
-        List<String> operations =
-                FileSyncs.during(
-                        behind.dir.resolve("snapshots"),
-                        () -> {
-                            behind.start(List.of());
-                            await().until(() -> behind.stateMachine.numbers().length == 3100);
-                        });
+        List<String> operations = FileSyncs.during(behind.dir.resolve("snapshots"), () -> {
+            behind.start(List.of());
+            await().until(() -> behind.stateMachine.numbers().length == 3100);
+        });
 
         assertThat(operations).containsSubsequence("write fetching", "sync fetching", "sync .");
         await().until(() -> leader.stateMachine.numbers().length == 3100);
@@ -291,8 +274,8 @@ class RaftClusterTest {
     }
 
     /**
-     * After an outage, operators recover from the server with the highest {@code last_log_term}. A
-     * server that has only voted in later terms must not appear to have a newer log.
+     * After an outage, operators recover from the server with the highest {@code last_log_term}. A server that has only
+     * voted in later terms must not appear to have a newer log.
      */
     @Test
     void statsReportTermOfLastEntryWhenCurrentTermIsHigher() throws IOException {
@@ -331,11 +314,10 @@ class RaftClusterTest {
     void consistentReadOnFollowerFailsWithoutAcknowledgedCommand() throws Exception {
         Member leader = leader();
         Member follower = others(leader).getFirst();
-        await().ignoreExceptions().untilAsserted(() -> follower.consensus.readIndex().get());
+        await().ignoreExceptions()
+                .untilAsserted(() -> follower.consensus.readIndex().get());
         synchronized (follower.stateMachine) {
-            leader.consensus
-                    .propose(RecordingStateMachine.command(0, 0))
-                    .get(WAIT_SECONDS, SECONDS);
+            leader.consensus.propose(RecordingStateMachine.command(0, 0)).get(WAIT_SECONDS, SECONDS);
 
             CompletableFuture<Void> read = follower.consensus.readIndex();
 
@@ -351,8 +333,7 @@ class RaftClusterTest {
         others(leader).forEach(Member::stop);
 
         CompletableFuture<Void> read = leader.consensus.readIndex();
-        CompletableFuture<Object> write =
-                leader.consensus.propose(RecordingStateMachine.command(1, 0));
+        CompletableFuture<Object> write = leader.consensus.propose(RecordingStateMachine.command(1, 0));
 
         await().until(() -> read.isDone() && write.isDone());
         assertThat(read).isCompletedExceptionally();
@@ -374,9 +355,8 @@ class RaftClusterTest {
     }
 
     /**
-     * A new server must catch up as a learner before it is promoted. If the server were added
-     * directly as a voter, JRaft would abort the change unless the server caught up quickly. A
-     * lagging voter could also delay commits.
+     * A new server must catch up as a learner before it is promoted. If the server were added directly as a voter,
+     * JRaft would abort the change unless the server caught up quickly. A lagging voter could also delay commits.
      */
     @Test
     void learnerIsReadyForPromotionAfterCatchingUp() throws Exception {
@@ -389,11 +369,9 @@ class RaftClusterTest {
         joiner.stateMachine.beforeLoad(() -> awaitGate(gate));
         joiner.start(List.of());
         change(joiner.raftId, false);
-        await().until(() ->
-                leader().consensus.members().progress(peer -> peer).stream()
-                        .anyMatch(followerProgress ->
-                                followerProgress.raftId().equals(joiner.raftId)
-                                        && followerProgress.responsive()));
+        await().until(() -> leader().consensus.members().progress(peer -> peer).stream()
+                .anyMatch(followerProgress ->
+                        followerProgress.raftId().equals(joiner.raftId) && followerProgress.responsive()));
         try {
             assertThat(leader().consensus.members().readyLearners()).isEmpty();
         } finally {
@@ -426,11 +404,10 @@ class RaftClusterTest {
         field.setAccessible(true);
         var nodeLock = (Lock) field.get(sole.node());
 
-        var hasWaitedForLock =
-                new FutureTask<>(() -> {
-                    connections.call(learner.raftId, request.build(), (_, _) -> {}, 60_000);
-                    return sole.node().isStalled();
-                });
+        var hasWaitedForLock = new FutureTask<>(() -> {
+            connections.call(learner.raftId, request.build(), (_, _) -> {}, 60_000);
+            return sole.node().isStalled();
+        });
         nodeLock.lock();
         try {
             Thread.ofPlatform().start(hasWaitedForLock);
@@ -440,9 +417,7 @@ class RaftClusterTest {
         }
     }
 
-    /**
-     * Adds a learner or voter through the current leader, and starts over if leadership changes.
-     */
+    /** Adds a learner or voter through the current leader, and starts over if leadership changes. */
     private void change(String raftId, boolean voter) {
         await().until(() -> {
             JraftNode leaderNode = leader().consensus;
@@ -463,8 +438,7 @@ class RaftClusterTest {
     }
 
     private static boolean hasPeer(JraftNode group, String raftId, boolean voter) {
-        return group.members().peers().stream()
-                .anyMatch(peer -> peer.id().equals(raftId) && peer.voter() == voter);
+        return group.members().peers().stream().anyMatch(peer -> peer.id().equals(raftId) && peer.voter() == voter);
     }
 
     private static void awaitGate(CountDownLatch gate) {
@@ -476,18 +450,17 @@ class RaftClusterTest {
     }
 
     /**
-     * JRaft reports some invalid changes with an exception and others through the callback. In both
-     * cases, the call must fail without waiting for the timeout.
+     * JRaft reports some invalid changes with an exception and others through the callback. In both cases, the call
+     * must fail without waiting for the timeout.
      */
     @Test
     void rejectsInvalidMembershipChangeImmediately() throws IOException {
         Member leader = leader();
         Member follower = others(leader).getFirst();
-        for (MemberChange change :
-                List.of(
-                        new MemberChange.AddVoter(follower.raftId),
-                        new MemberChange.AddLearner(follower.raftId),
-                        new MemberChange.RemoveVoter("nobody"))) {
+        for (MemberChange change : List.of(
+                new MemberChange.AddVoter(follower.raftId),
+                new MemberChange.AddLearner(follower.raftId),
+                new MemberChange.RemoveVoter("nobody"))) {
             assertThatThrownBy(() -> leader.consensus.members().change(change))
                     .isInstanceOf(ApiException.class)
                     .hasMessageStartingWith(change.toString())
@@ -499,10 +472,7 @@ class RaftClusterTest {
         stopAll();
         follower.open();
         follower.start(List.of());
-        assertThatThrownBy(() ->
-                        follower.consensus
-                                .members()
-                                .change(new MemberChange.RemoveVoter(leader.raftId)))
+        assertThatThrownBy(() -> follower.consensus.members().change(new MemberChange.RemoveVoter(leader.raftId)))
                 .isInstanceOf(ApiException.class)
                 .hasMessageContaining("Not leader");
     }
@@ -529,9 +499,7 @@ class RaftClusterTest {
         good.start(List.of());
         await().until(() -> full.store.exitCode() == 3);
         await().during(2, SECONDS)
-                .failFast(
-                        "a leader was elected",
-                        () -> good.consensus.isLeader() || full.consensus.isLeader())
+                .failFast("a leader was elected", () -> good.consensus.isLeader() || full.consensus.isLeader())
                 .until(() -> true);
     }
 
@@ -554,9 +522,9 @@ class RaftClusterTest {
     }
 
     /**
-     * Heartbeats must not wait for disk writes. In this test, one write on each follower takes more
-     * than three election timeouts. If a follower handled the requests on a connection
-     * sequentially, its heartbeat responses would be delayed and the leader would step down.
+     * Heartbeats must not wait for disk writes. In this test, one write on each follower takes more than three election
+     * timeouts. If a follower handled the requests on a connection sequentially, its heartbeat responses would be
+     * delayed and the leader would step down.
      */
     @Test
     @Tag("verify")
@@ -589,8 +557,8 @@ class RaftClusterTest {
     }
 
     /**
-     * Large commands must not overflow the connection's send queue. That queue is limited in bytes,
-     * whereas JRaft limits only the number of in-flight messages.
+     * Large commands must not overflow the connection's send queue. That queue is limited in bytes, whereas JRaft
+     * limits only the number of in-flight messages.
      */
     @Test
     @Tag("verify")
@@ -601,10 +569,7 @@ class RaftClusterTest {
             await().until(() -> member.stateMachine.numbers().length == 16);
         }
         write(leader, 16, 17, RaftConnections.MAX_COMMAND_BYTES - Long.BYTES);
-        assertThat(
-                        leader.consensus.propose(
-                                RecordingStateMachine.command(
-                                        17, RaftConnections.MAX_COMMAND_BYTES)))
+        assertThat(leader.consensus.propose(RecordingStateMachine.command(17, RaftConnections.MAX_COMMAND_BYTES)))
                 .isCompletedExceptionally();
         for (Member member : members.values()) {
             await().until(() -> member.stateMachine.numbers().length == 17);
@@ -613,12 +578,10 @@ class RaftClusterTest {
 
     private Member leader() {
         return await().until(
-                        () ->
-                                members.values().stream()
-                                        .filter(member ->
-                                                member.running && member.consensus.isReadyLeader())
-                                        .findFirst()
-                                        .orElse(null),
+                        () -> members.values().stream()
+                                .filter(member -> member.running && member.consensus.isReadyLeader())
+                                .findFirst()
+                                .orElse(null),
                         found -> found != null);
     }
 
@@ -627,15 +590,14 @@ class RaftClusterTest {
     }
 
     /**
-     * Writes numbers in batches of 500 and waits for a snapshot after each batch. The log is
-     * truncated only up to the second newest snapshot, so one late snapshot would not be enough.
+     * Writes numbers in batches of 500 and waits for a snapshot after each batch. The log is truncated only up to the
+     * second newest snapshot, so one late snapshot would not be enough.
      */
     private void writeWithSnapshots(Member leader, int from, int to) {
         for (int next = from; next < to; next += 500) {
             write(leader, next, next + 500);
             int written = next;
-            await().until(() ->
-                    Long.parseLong(leader.consensus.stats().get("last_snapshot_index")) > written);
+            await().until(() -> Long.parseLong(leader.consensus.stats().get("last_snapshot_index")) > written);
         }
     }
 
@@ -644,20 +606,17 @@ class RaftClusterTest {
     }
 
     /**
-     * Writes each number from {@code from} (inclusive) to {@code to} (exclusive) exactly once.
-     * Retries on the new leader if leadership changes, which can happen on an overloaded host.
+     * Writes each number from {@code from} (inclusive) to {@code to} (exclusive) exactly once. Retries on the new
+     * leader if leadership changes, which can happen on an overloaded host.
      */
     private void write(Member leader, int from, int to, int paddingBytes) {
         Member target = leader;
         List<Integer> missing = IntStream.range(from, to).boxed().toList();
         for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
             Member current = target;
-            List<CompletableFuture<Object>> proposals =
-                    missing.stream()
-                            .map(number ->
-                                    current.consensus.propose(
-                                            RecordingStateMachine.command(number, paddingBytes)))
-                            .toList();
+            List<CompletableFuture<Object>> proposals = missing.stream()
+                    .map(number -> current.consensus.propose(RecordingStateMachine.command(number, paddingBytes)))
+                    .toList();
             if (proposals.stream().allMatch(RaftClusterTest::isAcknowledged)) {
                 return;
             }
@@ -666,10 +625,9 @@ class RaftClusterTest {
             // the other entries of those terms can no longer be committed.
             target = leader();
             long[] written = target.stateMachine.numbers();
-            missing =
-                    missing.stream()
-                            .filter(number -> LongStream.of(written).noneMatch(n -> n == number))
-                            .toList();
+            missing = missing.stream()
+                    .filter(number -> LongStream.of(written).noneMatch(n -> n == number))
+                    .toList();
         }
         throw new AssertionError("leadership kept changing: " + missing + " were not written");
     }
@@ -680,8 +638,7 @@ class RaftClusterTest {
             return true;
         } catch (CompletionException e) {
             if (e.getCause() instanceof ApiException error
-                    && (error.kind() == ApiException.Kind.NO_LEADER
-                            || error.kind() == ApiException.Kind.UNKNOWN)) {
+                    && (error.kind() == ApiException.Kind.NO_LEADER || error.kind() == ApiException.Kind.UNKNOWN)) {
                 return false;
             }
             throw e;
@@ -689,11 +646,10 @@ class RaftClusterTest {
     }
 
     private static void read(Member member) {
-        await().until(() ->
-                member.consensus
-                        .readIndex()
-                        .handle((done, error) -> error == null)
-                        .get(WAIT_SECONDS, SECONDS));
+        await().until(() -> member.consensus
+                .readIndex()
+                .handle((done, error) -> error == null)
+                .get(WAIT_SECONDS, SECONDS));
     }
 
     private final class Member {
@@ -727,27 +683,23 @@ class RaftClusterTest {
                 storage.bind("c1", initialVoters);
             }
             transport = new Transport(() -> "c1", null);
-            consensus =
-                    new JraftNode(
-                            storage,
-                            config,
-                            stateMachine,
-                            (reason, cause) -> {
-                                fatalError = reason + ": " + cause.getMessage();
-                                throw new AssertionError(reason, cause);
-                            },
-                            transport,
-                            peer ->
-                                    isolated.equals(raftId) || isolated.equals(peer)
-                                            ? null
-                                            : addresses.get(peer),
-                            () -> mayVote,
-                            new RaftListener() {
-                                @Override
-                                public void quorumChecked(long millis) {
-                                    quorumMillis = millis;
-                                }
-                            });
+            consensus = new JraftNode(
+                    storage,
+                    config,
+                    stateMachine,
+                    (reason, cause) -> {
+                        fatalError = reason + ": " + cause.getMessage();
+                        throw new AssertionError(reason, cause);
+                    },
+                    transport,
+                    peer -> isolated.equals(raftId) || isolated.equals(peer) ? null : addresses.get(peer),
+                    () -> mayVote,
+                    new RaftListener() {
+                        @Override
+                        public void quorumChecked(long millis) {
+                            quorumMillis = millis;
+                        }
+                    });
             addresses.put(raftId, transport.listen(new InetSocketAddress("127.0.0.1", 0)));
             running = true;
         }

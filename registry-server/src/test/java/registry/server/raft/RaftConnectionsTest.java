@@ -42,19 +42,18 @@ import registry.server.storage.NodeStore;
 import registry.server.storage.TornStore;
 
 /**
- * Tests how {@link RaftConnections} handles missing connections, failed requests and peers that
- * leave. Each test starts with a peer that accepts all requests and never responds.
+ * Tests how {@link RaftConnections} handles missing connections, failed requests and peers that leave. Each test starts
+ * with a peer that accepts all requests and never responds.
  */
 class RaftConnectionsTest {
     private static final InetSocketAddress LOOPBACK = new InetSocketAddress("127.0.0.1", 0);
 
-    private static final TimeoutNowRequest REQUEST =
-            TimeoutNowRequest.newBuilder()
-                    .setGroupId("registry")
-                    .setServerId("me:1")
-                    .setPeerId("peer:1")
-                    .setTerm(1)
-                    .build();
+    private static final TimeoutNowRequest REQUEST = TimeoutNowRequest.newBuilder()
+            .setGroupId("registry")
+            .setServerId("me:1")
+            .setPeerId("peer:1")
+            .setTerm(1)
+            .build();
 
     private final Transport peer = new Transport(() -> "c1", null);
     private final Transport local = new Transport(() -> "c1", null);
@@ -73,8 +72,7 @@ class RaftConnectionsTest {
     }
 
     private RaftConnections connectionsOf(String raftId, Transport transport) {
-        return new RaftConnections(
-                raftId, 1, transport, this::address, _ -> true, () -> false, () -> {});
+        return new RaftConnections(raftId, 1, transport, this::address, _ -> true, () -> false, () -> {});
     }
 
     private @Nullable InetSocketAddress address(String id) {
@@ -101,10 +99,7 @@ class RaftConnectionsTest {
                 0);
     }
 
-    /**
-     * JRaft sends requests while holding its node lock, so waiting for a connection would stall the
-     * server.
-     */
+    /** JRaft sends requests while holding its node lock, so waiting for a connection would stall the server. */
     @Test
     void callFailsImmediatelyWithoutConnection() {
         long startNanos = System.nanoTime();
@@ -114,8 +109,8 @@ class RaftConnectionsTest {
     }
 
     /**
-     * JRaft can read an entry that a concurrent compaction has deleted. A null result would stop
-     * the leader, and the placeholder would damage the peer's log.
+     * JRaft can read an entry that a concurrent compaction has deleted. A null result would stop the leader, and the
+     * placeholder would damage the peer's log.
      */
     @Test
     void compactedEntryIsReadAsPlaceholderThatIsNeverSent(@TempDir Path dir) throws Exception {
@@ -129,8 +124,7 @@ class RaftConnectionsTest {
             log.truncatePrefix(2);
 
             assertThat(log.getEntry(1).getId().getTerm()).isZero();
-            assertThatThrownBy(() -> append(log.getEntry(1), log.getEntry(2)))
-                    .isInstanceOf(RemotingException.class);
+            assertThatThrownBy(() -> append(log.getEntry(1), log.getEntry(2))).isInstanceOf(RemotingException.class);
             append(log.getEntry(2));
             assertThat(log.getEntry(3)).isNull();
         }
@@ -142,9 +136,7 @@ class RaftConnectionsTest {
         request.setPrevLogIndex(0).setPrevLogTerm(0).setCommittedIndex(0);
         for (LogEntry entry : entries) {
             request.addEntries(
-                    EntryMeta.newBuilder()
-                            .setTerm(entry.getId().getTerm())
-                            .setType(entry.getType()));
+                    EntryMeta.newBuilder().setTerm(entry.getId().getTerm()).setType(entry.getType()));
         }
         connections.call("peer", request.build(), (_, _) -> {}, 60_000);
     }
@@ -193,37 +185,32 @@ class RaftConnectionsTest {
             RaftStorage storage = new RaftStorage(store, config.dataDir(), config.nodeId());
             storage.bind("c1", List.of(storage.raftId(), "peer"));
             InetSocketAddress at = transport.listen(LOOPBACK);
-            AppendEntriesRequest probe =
-                    AppendEntriesRequest.newBuilder()
-                            .setGroupId("registry")
-                            .setServerId("peer:1")
-                            .setPeerId(storage.raftId() + ":1")
+            AppendEntriesRequest probe = AppendEntriesRequest.newBuilder()
+                    .setGroupId("registry")
+                    .setServerId("peer:1")
+                    .setPeerId(storage.raftId() + ":1")
+                    .setTerm(1_000)
+                    .setPrevLogTerm(0)
+                    .setPrevLogIndex(0)
+                    .setCommittedIndex(0)
+                    .setData(ByteString.EMPTY)
+                    .build();
+            AppendEntriesRequest broken = probe.toBuilder()
+                    .addEntries(EntryMeta.newBuilder()
                             .setTerm(1_000)
-                            .setPrevLogTerm(0)
-                            .setPrevLogIndex(0)
-                            .setCommittedIndex(0)
-                            .setData(ByteString.EMPTY)
-                            .build();
-            AppendEntriesRequest broken =
-                    probe.toBuilder()
-                            .addEntries(
-                                    EntryMeta.newBuilder()
-                                            .setTerm(1_000)
-                                            .setType(EntryType.ENTRY_TYPE_DATA)
-                                            .setDataLen(10))
-                            .build();
-            try (JraftNode follower =
-                    new JraftNode(
-                            storage,
-                            config,
-                            new RecordingStateMachine(),
-                            storage::halt,
-                            transport,
-                            this::address,
-                            () -> true,
-                            new RaftListener() {})) {
-                PeerDialer leader =
-                        peer.dial(storage.raftId(), unresponsiveProtocol("peer"), () -> at, 100);
+                            .setType(EntryType.ENTRY_TYPE_DATA)
+                            .setDataLen(10))
+                    .build();
+            try (JraftNode follower = new JraftNode(
+                    storage,
+                    config,
+                    new RecordingStateMachine(),
+                    storage::halt,
+                    transport,
+                    this::address,
+                    () -> true,
+                    new RaftListener() {})) {
+                PeerDialer leader = peer.dial(storage.raftId(), unresponsiveProtocol("peer"), () -> at, 100);
                 assertThat(send(leader, probe)).isInstanceOf(AppendEntriesResponse.class);
                 assertThat(send(leader, broken)).isInstanceOf(ErrorResponse.class);
                 assertThat(send(leader, probe)).isInstanceOf(AppendEntriesResponse.class);
@@ -239,10 +226,9 @@ class RaftConnectionsTest {
     private static Message send(PeerDialer to, AppendEntriesRequest request) throws Exception {
         await().until(() -> to.connection() != null);
         byte type = RaftMessages.typeNumber(request);
-        return RaftMessages.decodeReply(
-                Objects.requireNonNull(to.connection())
-                        .call(type, request.toByteArray(), 60_000, 0)
-                        .get(WAKEUP_SECONDS, SECONDS));
+        return RaftMessages.decodeReply(Objects.requireNonNull(to.connection())
+                .call(type, request.toByteArray(), 60_000, 0)
+                .get(WAKEUP_SECONDS, SECONDS));
     }
 
     private CompletableFuture<Object> call(String raftId) throws RemotingException {

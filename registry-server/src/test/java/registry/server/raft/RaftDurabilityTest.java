@@ -26,16 +26,21 @@ import registry.server.storage.TornStore;
 import registry.testsupport.FileSyncs;
 
 /**
- * Verifies that each change to a server's Raft state is on disk when its method returns. A later
- * sync would also make the change durable, so the power fails after every single step.
+ * Verifies that each change to a server's Raft state is on disk when its method returns. A later sync would also make
+ * the change durable, so the power fails after every single step.
  */
 class RaftDurabilityTest {
     private static final PeerId A = new PeerId("a", JraftNode.NO_PORT);
     private static final PeerId B = new PeerId("b", JraftNode.NO_PORT);
 
-    @TempDir Path tmp;
+    @TempDir
+    Path tmp;
+
     private Path data;
-    @AutoClose private TornStore store;
+
+    @AutoClose
+    private TornStore store;
+
     private RaftStorage storage;
     private int powerFailures;
 
@@ -62,8 +67,7 @@ class RaftDurabilityTest {
 
     private void assertBallot(long term, PeerId vote) throws IOException {
         assertDurable(
-                each -> List.of(each.hardState().getTerm(), each.hardState().getVotedFor()),
-                List.of(term, vote));
+                each -> List.of(each.hardState().getTerm(), each.hardState().getVotedFor()), List.of(term, vote));
     }
 
     @Test
@@ -113,11 +117,10 @@ class RaftDurabilityTest {
     private void assertLog(long firstIndex, long... terms) throws IOException {
         long lastTerm = terms.length == 0 ? 0 : terms[terms.length - 1];
         assertDurable(
-                each ->
-                        List.of(
-                                each.log().getFirstLogIndex(),
-                                terms(each.log()),
-                                each.log().lastTerm()),
+                each -> List.of(
+                        each.log().getFirstLogIndex(),
+                        terms(each.log()),
+                        each.log().lastTerm()),
                 List.of(firstIndex, LongStream.of(terms).boxed().toList(), lastTerm));
     }
 
@@ -178,8 +181,7 @@ class RaftDurabilityTest {
 
     private void saveSnapshot(long index) throws Exception {
         // JRaft calls this package-private method before it hands the writer to the state machine.
-        Method setMeta =
-                SnapshotWriter.class.getDeclaredMethod("setCurrentMeta", SnapshotMeta.class);
+        Method setMeta = SnapshotWriter.class.getDeclaredMethod("setCurrentMeta", SnapshotMeta.class);
         setMeta.setAccessible(true);
         try (RaftSnapshotStore.Writer writer = storage.snapshots().create()) {
             setMeta.invoke(
@@ -192,11 +194,8 @@ class RaftDurabilityTest {
         }
     }
 
-    /**
-     * Asserts a property of the running storage, and of a copy that has lost all unsynced writes.
-     */
-    private void assertDurable(Function<RaftStorage, Object> property, Object expected)
-            throws IOException {
+    /** Asserts a property of the running storage, and of a copy that has lost all unsynced writes. */
+    private void assertDurable(Function<RaftStorage, Object> property, Object expected) throws IOException {
         assertThat(property.apply(storage)).isEqualTo(expected);
         Path image = tmp.resolve("image-" + ++powerFailures);
         store.copyCrashImage(image, true);

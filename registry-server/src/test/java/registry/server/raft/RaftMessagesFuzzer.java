@@ -10,17 +10,15 @@ public final class RaftMessagesFuzzer {
     private RaftMessagesFuzzer() {}
 
     public static void fuzzerInitialize() throws IOException {
-        Corpus.add(
-                RaftMessages.encodeReply(
-                        RpcRequests.AppendEntriesRequest.newBuilder()
-                                .setGroupId("g")
-                                .setServerId("a")
-                                .setPeerId("b")
-                                .setTerm(1)
-                                .setPrevLogTerm(1)
-                                .setPrevLogIndex(1)
-                                .setCommittedIndex(1)
-                                .build()));
+        Corpus.add(RaftMessages.encodeReply(RpcRequests.AppendEntriesRequest.newBuilder()
+                .setGroupId("g")
+                .setServerId("a")
+                .setPeerId("b")
+                .setTerm(1)
+                .setPrevLogTerm(1)
+                .setPrevLogIndex(1)
+                .setCommittedIndex(1)
+                .build()));
     }
 
     public static void fuzzerTestOneInput(byte[] input) {

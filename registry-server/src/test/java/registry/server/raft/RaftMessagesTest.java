@@ -21,28 +21,24 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class RaftMessagesTest {
-    /**
-     * Type numbers must never change, because servers of different versions communicate during an
-     * upgrade.
-     */
+    /** Type numbers must never change, because servers of different versions communicate during an upgrade. */
     @Test
     void messageTypeNumbersAreStable() {
-        List<Message> byNumber =
-                List.of(
-                        ErrorResponse.getDefaultInstance(),
-                        PingRequest.getDefaultInstance(),
-                        RequestVoteRequest.getDefaultInstance(),
-                        RequestVoteResponse.getDefaultInstance(),
-                        AppendEntriesRequest.getDefaultInstance(),
-                        AppendEntriesResponse.getDefaultInstance(),
-                        InstallSnapshotRequest.getDefaultInstance(),
-                        InstallSnapshotResponse.getDefaultInstance(),
-                        TimeoutNowRequest.getDefaultInstance(),
-                        TimeoutNowResponse.getDefaultInstance(),
-                        GetFileRequest.getDefaultInstance(),
-                        GetFileResponse.getDefaultInstance(),
-                        ReadIndexRequest.getDefaultInstance(),
-                        ReadIndexResponse.getDefaultInstance());
+        List<Message> byNumber = List.of(
+                ErrorResponse.getDefaultInstance(),
+                PingRequest.getDefaultInstance(),
+                RequestVoteRequest.getDefaultInstance(),
+                RequestVoteResponse.getDefaultInstance(),
+                AppendEntriesRequest.getDefaultInstance(),
+                AppendEntriesResponse.getDefaultInstance(),
+                InstallSnapshotRequest.getDefaultInstance(),
+                InstallSnapshotResponse.getDefaultInstance(),
+                TimeoutNowRequest.getDefaultInstance(),
+                TimeoutNowResponse.getDefaultInstance(),
+                GetFileRequest.getDefaultInstance(),
+                GetFileResponse.getDefaultInstance(),
+                ReadIndexRequest.getDefaultInstance(),
+                ReadIndexResponse.getDefaultInstance());
         for (int i = 0; i < byNumber.size(); i++) {
             assertThat(RaftMessages.typeNumber(byNumber.get(i))).isEqualTo((byte) i);
         }

@@ -10,8 +10,8 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * A state machine for commands that each contain a number. It records the numbers in the order in
- * which they are applied, and also keeps the last applied index.
+ * A state machine for commands that each contain a number. It records the numbers in the order in which they are
+ * applied, and also keeps the last applied index.
  */
 final class RecordingStateMachine implements StateMachine {
     private long[] numbers = new long[16];

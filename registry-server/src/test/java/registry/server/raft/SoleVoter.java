@@ -13,8 +13,7 @@ public final class SoleVoter {
     private SoleVoter() {}
 
     /** Starts a sole voter without waiting for it to become the leader. */
-    public static JraftNode start(NodeStore store, ServerConfig config, StateMachine stateMachine)
-            throws IOException {
+    public static JraftNode start(NodeStore store, ServerConfig config, StateMachine stateMachine) throws IOException {
         RaftStorage storage = new RaftStorage(store, config.dataDir(), config.nodeId());
         if (storage.clusterId().isEmpty()) {
             storage.bind(UUID.randomUUID().toString(), List.of(storage.raftId()));
@@ -30,14 +29,6 @@ public final class SoleVoter {
             RaftListener listener)
             throws IOException {
         var closed = new Transport(storage::clusterId, null);
-        return new JraftNode(
-                storage,
-                config,
-                stateMachine,
-                onFatalError,
-                closed,
-                raftId -> null,
-                () -> true,
-                listener);
+        return new JraftNode(storage, config, stateMachine, onFatalError, closed, raftId -> null, () -> true, listener);
     }
 }

@@ -51,25 +51,22 @@ final class TestServer implements AutoCloseable {
     }
 
     /**
-     * Returns the configuration of a sole voter, which starts its election immediately. The long
-     * timeout avoids a race in JRaft that ADR 7 describes.
+     * Returns the configuration of a sole voter, which starts its election immediately. The long timeout avoids a race
+     * in JRaft that ADR 7 describes.
      */
     static ServerConfig config(Path dir, long snapshotBytes) {
         return config(dir, snapshotBytes, 60_000);
     }
 
     static ServerConfig config(Path dir, long snapshotBytes, int electionTimeoutMillis) {
-        return ServerConfig.of(
-                dir,
-                builder -> {
-                    builder.nodeName = "agent-one";
-                    builder.nodeId = NODE_ID;
-                    builder.options =
-                            ServerConfig.Options.of(options -> {
-                                options.electionTimeoutMillis = electionTimeoutMillis;
-                                options.raftSnapshotBytes = snapshotBytes;
-                            });
-                });
+        return ServerConfig.of(dir, builder -> {
+            builder.nodeName = "agent-one";
+            builder.nodeId = NODE_ID;
+            builder.options = ServerConfig.Options.of(options -> {
+                options.electionTimeoutMillis = electionTimeoutMillis;
+                options.raftSnapshotBytes = snapshotBytes;
+            });
+        });
     }
 
     @Override

@@ -32,9 +32,8 @@ public final class Wire {
     }
 
     /**
-     * Returns the leader and term of an AppendEntries request. Returns empty for other messages and
-     * for requests larger than 8 KiB. Skipping large requests is safe, because every leader also
-     * sends many small ones.
+     * Returns the leader and term of an AppendEntries request. Returns empty for other messages and for requests larger
+     * than 8 KiB. Skipping large requests is safe, because every leader also sends many small ones.
      */
     public static Optional<Leadership> leadership(byte type, byte[] body) {
         if (type != ENTRIES || body.length > MAX_INSPECTED_BYTES) {
@@ -47,8 +46,7 @@ public final class Wire {
     /** Returns whether a reply grants a vote. */
     public static boolean grantsVote(byte[] reply) {
         try {
-            return RaftMessages.decodeReply(reply) instanceof RequestVoteResponse vote
-                    && vote.getGranted();
+            return RaftMessages.decodeReply(reply) instanceof RequestVoteResponse vote && vote.getGranted();
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalArgumentException(e);
         }

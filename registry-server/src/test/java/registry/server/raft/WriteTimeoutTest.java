@@ -31,8 +31,7 @@ class WriteTimeoutTest {
     }
 
     /**
-     * The deadline checks stop when no write is pending. A write that starts during the last check
-     * must still time out.
+     * The deadline checks stop when no write is pending. A write that starts during the last check must still time out.
      */
     @Test
     void timesOutEveryStalledWriteWithUnknownOutcome() {
@@ -44,11 +43,8 @@ class WriteTimeoutTest {
             assertThatThrownBy(() -> timeout.await(stalled))
                     .isInstanceOfSatisfying(
                             ExecutionException.class,
-                            e ->
-                                    assertThat(ApiException.of(e).kind())
-                                            .isEqualTo(ApiException.Kind.UNKNOWN));
-            assertThat(Duration.ofNanos(System.nanoTime() - start))
-                    .isGreaterThanOrEqualTo(duration);
+                            e -> assertThat(ApiException.of(e).kind()).isEqualTo(ApiException.Kind.UNKNOWN));
+            assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThanOrEqualTo(duration);
             assertThat(stalled).as("the proposal still occupies the Raft queue").isNotDone();
         }
     }

@@ -33,30 +33,22 @@ import registry.server.txn.TxnEndpoint;
 
 class BlockingQueriesTest {
     private static final RpcRoute ROUTE = new RpcRoute.Unknown("Test.Read", RpcRoute.Kind.QUERY);
-    private static final ServerRequest BLOCKED =
-            ServerRequest.of(ROUTE).waiting(7, Duration.ofMinutes(5));
+    private static final ServerRequest BLOCKED = ServerRequest.of(ROUTE).waiting(7, Duration.ofMinutes(5));
 
     private final StateStore store = new StateStore(new StateWatches(BlockingQueries::wake));
 
     private final LocalConsensus consensus =
-            new LocalConsensus(
-                    new Fsm(
-                            store,
-                            Clock.SYSTEM,
-                            () -> {},
-                            () -> {},
-                            line -> {},
-                            HeapMonitor.ofProcess()));
+            new LocalConsensus(new Fsm(store, Clock.SYSTEM, () -> {}, () -> {}, line -> {}, HeapMonitor.ofProcess()));
 
-    @AutoClose private final BlockingQueries reads = reads((state, _) -> "x");
+    @AutoClose
+    private final BlockingQueries reads = reads((state, _) -> "x");
 
     private BlockingQueries reads(ReadPlan.Query query) {
         return readsWithPlan(ReadPlan.of("test", query));
     }
 
     private BlockingQueries readsWithPlan(ReadPlan plan) {
-        return new BlockingQueries(
-                store, consensus, _ -> plan, BlockingQueries.newCache(), new OpenAccess());
+        return new BlockingQueries(store, consensus, _ -> plan, BlockingQueries.newCache(), new OpenAccess());
     }
 
     /** A follower can discard its state for a snapshot while an expensive read is queued. */
@@ -65,14 +57,13 @@ class BlockingQueriesTest {
         store.commit(new Tx(store.current(), 1, 0));
         consensus.depose();
         ServerRequest stale = ServerRequest.of(ROUTE).with(Consistency.STALE);
-        ReadPlan discarding =
-                ReadPlan.of(
-                        List.of(),
-                        state -> {
-                            store.discard();
-                            return state.index();
-                        },
-                        (state, _) -> state.index());
+        ReadPlan discarding = ReadPlan.of(
+                List.of(),
+                state -> {
+                    store.discard();
+                    return state.index();
+                },
+                (state, _) -> state.index());
 
         try (var follower = readsWithPlan(discarding)) {
             assertThatThrownBy(() -> follower.read(stale)).hasMessage("No cluster leader");
@@ -111,34 +102,25 @@ class BlockingQueriesTest {
     @Test
     void stalePreparedQueryReportsAgeInBody() {
         try (var test = new TestServer()) {
-            test.write(
-                    "POST /v1/query", "", Map.of("Name", "q", "Service", Map.of("Service", "web")));
+            test.write("POST /v1/query", "", Map.of("Name", "q", "Service", Map.of("Service", "web")));
             test.consensus.depose();
             test.consensus.setLastContactMillis(5_000);
             ServerRequest execute = ServerRequest.of(QueryEndpoint.EXECUTE, "q");
 
             ApiResponse reply = test.callAsync(execute.with(Consistency.STALE)).join();
 
-            assertThat(reply.body())
-                    .asString()
-                    .contains("\"LastContact\":5000000000,\"KnownLeader\":false");
+            assertThat(reply.body()).asString().contains("\"LastContact\":5000000000,\"KnownLeader\":false");
         }
     }
 
-    /**
-     * Large uncached responses must be streamed, because buffering hundreds of them at once can
-     * exhaust the heap.
-     */
+    /** Large uncached responses must be streamed, because buffering hundreds of them at once can exhaust the heap. */
     @Test
     void streamsLargeUncachedResponses() {
         try (var test = new TestServer()) {
             test.put("a", "x".repeat(200_000));
-            var streamed =
-                    ServerRequest.of(TxnEndpoint.READ)
-                            .withBody(
-                                    "{\"Ops\":[{\"KV\":{\"Verb\":\"get\",\"Key\":\"a\"}}]}"
-                                            .getBytes(UTF_8))
-                            .streamed(true);
+            var streamed = ServerRequest.of(TxnEndpoint.READ)
+                    .withBody("{\"Ops\":[{\"KV\":{\"Verb\":\"get\",\"Key\":\"a\"}}]}".getBytes(UTF_8))
+                    .streamed(true);
             ApiResponse reply = test.callAsync(streamed).join();
             assertThat(reply.content()).isNotNull();
             assertThat(reply.buffered(1 << 20).body()).hasSizeGreaterThan(200_000);
@@ -146,8 +128,7 @@ class BlockingQueriesTest {
     }
 
     /**
-     * Expensive reads must leave CPU time for other requests, for example when a large service has
-     * a thousand watchers.
+     * Expensive reads must leave CPU time for other requests, for example when a large service has a thousand watchers.
      */
     @Test
     @Tag("verify")
@@ -170,9 +151,8 @@ class BlockingQueriesTest {
     }
 
     /**
-     * Expensive reads must not occupy all carrier threads, even if they come from several clients.
-     * One IP address can count as several clients, because a client is identified by its address
-     * and the agent that it uses.
+     * Expensive reads must not occupy all carrier threads, even if they come from several clients. One IP address can
+     * count as several clients, because a client is identified by its address and the agent that it uses.
      */
     @Test
     void expensiveReadsOfSeveralClientsLeaveCarriersToOthers() {
@@ -183,11 +163,10 @@ class BlockingQueriesTest {
             int clients = Runtime.getRuntime().availableProcessors();
             for (int n = 0; n < clients; n++) {
                 var read = ServerRequest.of(ROUTE, "slow").withClient("agent" + n + " 10.0.0.1");
-                var _ =
-                        threads.submit(() -> {
-                            started.incrementAndGet();
-                            return slow.read(read);
-                        });
+                var _ = threads.submit(() -> {
+                    started.incrementAndGet();
+                    return slow.read(read);
+                });
             }
             try {
                 await().until(() -> started.get() == clients);

@@ -60,8 +60,7 @@ import registry.server.kv.KvEndpoint;
 
 /** Tests forwarding over real connections between a client, a stub follower and a leader. */
 class LeaderForwarderTest {
-    private static final Path CERTIFICATES =
-            Path.of("../registry-rpc/src/test/resources/registry/rpc/transport/tls");
+    private static final Path CERTIFICATES = Path.of("../registry-rpc/src/test/resources/registry/rpc/transport/tls");
 
     private final List<AutoCloseable> opened = new ArrayList<>();
     private final TestServer leader = closeAfterTest(new TestServer());
@@ -78,8 +77,7 @@ class LeaderForwarderTest {
         @Override
         public ApiResponse call(ServerRequest request) {
             if (request.consistency() == Consistency.STALE) {
-                return ApiResponse.json("[1]".getBytes(UTF_8))
-                        .with(new ApiResponse.QueryMeta(true, 7, true, 42));
+                return ApiResponse.json("[1]".getBytes(UTF_8)).with(new ApiResponse.QueryMeta(true, 7, true, 42));
             }
             throw ApiException.noLeader();
         }
@@ -108,22 +106,15 @@ class LeaderForwarderTest {
     private void startFollower(String leaderAddress) throws IOException {
         follower.leader = leaderAddress;
         Transport followerTransport = closeAfterTest(new Transport(() -> "", null));
-        forwarder =
-                closeAfterTest(
-                        new LeaderForwarder(
-                                follower,
-                                followerTransport,
-                                "n2",
-                                "127.0.0.1:1",
-                                Datacenters.NONE,
-                                ServerRoutes::find));
+        forwarder = closeAfterTest(new LeaderForwarder(
+                follower, followerTransport, "n2", "127.0.0.1:1", Datacenters.NONE, ServerRoutes::find));
         followerTransport.serve(forwarder.service(() -> false));
         followerAddress = followerTransport.listen(new InetSocketAddress("127.0.0.1", 0));
     }
 
     /**
-     * Replaces the forwarder with one that has never known the original leader. The old forwarder
-     * may still be connected to that leader, and would relay requests through it.
+     * Replaces the forwarder with one that has never known the original leader. The old forwarder may still be
+     * connected to that leader, and would relay requests through it.
      */
     private void restartFollower(String leaderAddress) throws IOException {
         forwarder.close();
@@ -133,16 +124,9 @@ class LeaderForwarderTest {
     private String serve(ServerClient local, Transport transport, String id) throws IOException {
         // The address passed to LeaderForwarder is only a placeholder. This method returns the
         // address that the transport actually listens on.
-        transport.serve(
-                closeAfterTest(
-                                new LeaderForwarder(
-                                        local,
-                                        transport,
-                                        id,
-                                        "127.0.0.1:8300",
-                                        Datacenters.NONE,
-                                        ServerRoutes::find))
-                        .service(() -> false));
+        transport.serve(closeAfterTest(new LeaderForwarder(
+                        local, transport, id, "127.0.0.1:8300", Datacenters.NONE, ServerRoutes::find))
+                .service(() -> false));
         InetSocketAddress boundAddress = transport.listen(new InetSocketAddress("127.0.0.1", 0));
         return "127.0.0.1:" + boundAddress.getPort();
     }
@@ -158,8 +142,7 @@ class LeaderForwarderTest {
         return new KvWrite(KvWrite.Verb.SET, key, value.getBytes(UTF_8), 0, 0, null);
     }
 
-    private static boolean write(RpcTarget server, KvWrite write, int millis)
-            throws InterruptedException {
+    private static boolean write(RpcTarget server, KvWrite write, int millis) throws InterruptedException {
         return isTrue(server.send(TestServer.request(write), within(millis)));
     }
 
@@ -172,9 +155,7 @@ class LeaderForwarderTest {
     }
 
     private static ServerRequest get(String key, long index, Consistency consistency) {
-        return ServerRequest.of(KvEndpoint.GET, key)
-                .with(consistency)
-                .waiting(index, Duration.ofMinutes(5));
+        return ServerRequest.of(KvEndpoint.GET, key).with(consistency).waiting(index, Duration.ofMinutes(5));
     }
 
     private static RetryState within(int millis) {
@@ -200,9 +181,7 @@ class LeaderForwarderTest {
 
     private PeerDialer dial(InetSocketAddress to, @Nullable TransportTls tls) {
         Transport clientTransport = closeAfterTest(new Transport(() -> "", tls));
-        PeerDialer peer =
-                clientTransport.dial(
-                        "", RpcProtocols.lanClient("c1", connection -> {}), () -> to, 100);
+        PeerDialer peer = clientTransport.dial("", RpcProtocols.lanClient("c1", connection -> {}), () -> to, 100);
         await().until(() -> peer.connection() != null);
         return peer;
     }
@@ -213,29 +192,26 @@ class LeaderForwarderTest {
 
             files.add(name.isEmpty() ? null : CERTIFICATES.resolve(name));
         }
-        return new TransportTls(
-                new TransportTls.Config(
-                        TlsFile.of("ca_file", files.get(0)),
-                        files.get(1),
-                        files.get(2),
-                        !key.isEmpty(),
-                        true,
-                        true,
-                        "",
-                        false,
-                        List.of()));
+        return new TransportTls(new TransportTls.Config(
+                TlsFile.of("ca_file", files.get(0)),
+                files.get(1),
+                files.get(2),
+                !key.isEmpty(),
+                true,
+                true,
+                "",
+                false,
+                List.of()));
     }
 
     /**
-     * With {@code auto_encrypt.allow_tls}, client agents can connect without a certificate. Such a
-     * peer must not be able to forward requests as if it were a server.
+     * With {@code auto_encrypt.allow_tls}, client agents can connect without a certificate. Such a peer must not be
+     * able to forward requests as if it were a server.
      */
     @Test
     void rejectsForwardedRequestFromPeerWithoutCertificate() throws Exception {
-        Transport transport =
-                closeAfterTest(new Transport(() -> "", tls("server.pem", "server.key")));
-        InetSocketAddress boundAddress =
-                IpAddresses.socketAddress(serve(leader.server, transport, "n3"));
+        Transport transport = closeAfterTest(new Transport(() -> "", tls("server.pem", "server.key")));
+        InetSocketAddress boundAddress = IpAddresses.socketAddress(serve(leader.server, transport, "n3"));
         PeerDialer peer = dial(boundAddress, tls("", ""));
         ServerRequest read = get("a", 0, Consistency.STALE);
         var asAgent = new RemoteServer("n3", peer, false);
@@ -246,7 +222,8 @@ class LeaderForwarderTest {
         assertThatThrownBy(() -> write(asServer, set("a", "1"), 5_000))
                 .hasMessageContaining("only servers may forward requests");
         PeerDialer known = dial(boundAddress, tls("server.pem", "server.key"));
-        assertThat(new RemoteServer("n3", known, true).send(read, within(5_000)).found()).isFalse();
+        assertThat(new RemoteServer("n3", known, true).send(read, within(5_000)).found())
+                .isFalse();
     }
 
     @Test
@@ -293,32 +270,23 @@ class LeaderForwarderTest {
         leader.put("a", "1");
         long index = reply(leader.callAsync(get("a", 0, Consistency.DEFAULT))).index();
         try (Transport clientTransport = new Transport(() -> "", null)) {
-            PeerDialer peer =
-                    clientTransport.dial(
-                            "",
-                            RpcProtocols.lanClient("c1", connection -> {}),
-                            () -> followerAddress,
-                            100);
+            PeerDialer peer = clientTransport.dial(
+                    "", RpcProtocols.lanClient("c1", connection -> {}), () -> followerAddress, 100);
             await().until(() -> peer.connection() != null);
             var server = new RemoteServer("follower", peer, false);
-            new TestServer.Pending(
-                    () -> server.send(get("a", index, Consistency.DEFAULT), within(7000)));
+            new TestServer.Pending(() -> server.send(get("a", index, Consistency.DEFAULT), within(7000)));
             await().until(() -> forwardedCount() == 1);
         }
         await().until(() -> forwardedCount() == 0);
     }
 
-    /**
-     * The number of blocked reads per address must be limited, so that one client cannot exhaust a
-     * server's heap.
-     */
+    /** The number of blocked reads per address must be limited, so that one client cannot exhaust a server's heap. */
     @Test
     void limitsBlockedReadsPerAddress() {
-        List<RpcTarget> connections =
-                Stream.generate(() -> dial(IpAddresses.socketAddress(follower.leader)))
-                        .limit(2)
-                        .<RpcTarget>map(peer -> new RemoteServer("n1", peer, false))
-                        .toList();
+        List<RpcTarget> connections = Stream.generate(() -> dial(IpAddresses.socketAddress(follower.leader)))
+                .limit(2)
+                .<RpcTarget>map(peer -> new RemoteServer("n1", peer, false))
+                .toList();
         // Long keys fill the address's share with few queries.
         String key = "k".repeat(10_000);
         long fitting = MemoryBudget.BLOCKING_QUERIES.bytes() / (2L * key.length());
@@ -326,19 +294,14 @@ class LeaderForwarderTest {
         var rejections = new ConcurrentLinkedQueue<Throwable>();
         for (int n = 0; n < fitting && rejections.isEmpty(); n++) {
             RpcTarget server = connections.get(n % 2);
-            var _ =
-                    new TestServer.Pending(() -> server.send(never, within(1000)))
-                            .exceptionally(e -> {
-                                rejections.add(e);
-                                return null;
-                            });
+            var _ = new TestServer.Pending(() -> server.send(never, within(1000))).exceptionally(e -> {
+                rejections.add(e);
+                return null;
+            });
         }
         await().until(() -> !rejections.isEmpty());
         assertThat(rejections)
-                .allSatisfy(e ->
-                        assertThat(e)
-                                .hasMessageContaining(
-                                        "Not enough memory for more blocking queries"));
+                .allSatisfy(e -> assertThat(e).hasMessageContaining("Not enough memory for more blocking queries"));
     }
 
     private int forwardedCount() {
@@ -348,46 +311,34 @@ class LeaderForwarderTest {
     @Test
     void forwardedErrorsKeepKindAndText() {
         assertThatThrownBy(() -> write(connectToFollower(), set("", "1"), 7000))
-                .isInstanceOfSatisfying(
-                        ApiException.class,
-                        over -> {
-                            var direct =
-                                    (ApiException)
-                                            catchThrowable(
-                                                    () -> write(leader.server, set("", "1")));
-                            assertThat(over.kind()).isEqualTo(direct.kind());
-                            assertThat(over.text()).isEqualTo(direct.text());
-                        });
-        assertThatThrownBy(() ->
-                        connectToFollower()
-                                .send(
-                                        ServerRequest.of(
-                                                        new RpcRoute.Unknown(
-                                                                "No.Such", RpcRoute.Kind.WRITE))
-                                                .withBody(new byte[0]),
-                                        within(0)))
+                .isInstanceOfSatisfying(ApiException.class, over -> {
+                    var direct = (ApiException) catchThrowable(() -> write(leader.server, set("", "1")));
+                    assertThat(over.kind()).isEqualTo(direct.kind());
+                    assertThat(over.text()).isEqualTo(direct.text());
+                });
+        assertThatThrownBy(() -> connectToFollower()
+                        .send(
+                                ServerRequest.of(new RpcRoute.Unknown("No.Such", RpcRoute.Kind.WRITE))
+                                        .withBody(new byte[0]),
+                                within(0)))
                 .hasMessage("rpc: can't find method No.Such");
     }
 
     @Test
-    void enforcesCallerTokenOnForwardedRequests(@TempDir Path dir)
-            throws IOException, InterruptedException {
-        var strict =
-                closeAfterTest(
-                        new TestServer(
-                                dir,
-                                AclConfig.enabledWith(DefaultPolicy.DENY)
-                                        .withInitialManagement("root")
-                                        .withTrustedMembers(true)));
+    void enforcesCallerTokenOnForwardedRequests(@TempDir Path dir) throws IOException, InterruptedException {
+        var strict = closeAfterTest(new TestServer(
+                dir,
+                AclConfig.enabledWith(DefaultPolicy.DENY)
+                        .withInitialManagement("root")
+                        .withTrustedMembers(true)));
         var transport = closeAfterTest(new Transport(() -> "", null));
         restartFollower(serve(strict.server, transport, "n3"));
         RpcTarget server = connectToFollower();
-        await().ignoreExceptions()
-                .until(() -> TokenContext.as("root", () -> write(server, set("a", "1"), 1000)));
-        String accessorId =
-                Json.tree(strict.get("GET /v1/acl/token/self", "", "token=root").body())
-                        .path("AccessorID")
-                        .asText();
+        await().ignoreExceptions().until(() -> TokenContext.as("root", () -> write(server, set("a", "1"), 1000)));
+        String accessorId = Json.tree(
+                        strict.get("GET /v1/acl/token/self", "", "token=root").body())
+                .path("AccessorID")
+                .asText();
         var delete = ServerRequest.of(TestRoutes.named("DELETE /v1/acl/token/"), accessorId);
         assertThatThrownBy(() -> server.send(delete.withToken("root"), within(1000)))
                 .hasMessage("Deletion of the request's authorization token is not permitted");
@@ -402,10 +353,8 @@ class LeaderForwarderTest {
     @Test
     void failsWithNoLeaderWhenLeaderIsUnknown() throws IOException {
         restartFollower("");
-        assertThatThrownBy(() -> write(connectToFollower(), set("a", "1"), 100))
-                .hasMessage("No cluster leader");
-        assertThatThrownBy(() ->
-                        connectToFollower().send(get("a", 0, Consistency.DEFAULT), within(100)))
+        assertThatThrownBy(() -> write(connectToFollower(), set("a", "1"), 100)).hasMessage("No cluster leader");
+        assertThatThrownBy(() -> connectToFollower().send(get("a", 0, Consistency.DEFAULT), within(100)))
                 .hasMessageContaining("No cluster leader");
     }
 
@@ -414,15 +363,8 @@ class LeaderForwarderTest {
         var cutOff = new Follower();
         cutOff.peers = List.of("127.0.0.1:3", "127.0.0.1:" + followerAddress.getPort());
         Transport transport = closeAfterTest(new Transport(() -> "", null));
-        var server =
-                closeAfterTest(
-                        new LeaderForwarder(
-                                cutOff,
-                                transport,
-                                "n3",
-                                "127.0.0.1:3",
-                                Datacenters.NONE,
-                                ServerRoutes::find));
+        var server = closeAfterTest(
+                new LeaderForwarder(cutOff, transport, "n3", "127.0.0.1:3", Datacenters.NONE, ServerRoutes::find));
         assertThat(write(server, set("a", "1"))).isTrue();
         assertThat(server.call(get("a", 0, Consistency.DEFAULT)).found()).isTrue();
     }
@@ -431,18 +373,10 @@ class LeaderForwarderTest {
     void relaysThroughAnotherServerWhenLeaderIsKnownButUnreachable() throws InterruptedException {
         var blocked = new Follower();
         blocked.leader = "127.0.0.1:2";
-        blocked.peers =
-                List.of("127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:" + followerAddress.getPort());
+        blocked.peers = List.of("127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:" + followerAddress.getPort());
         Transport transport = closeAfterTest(new Transport(() -> "", null));
-        var server =
-                closeAfterTest(
-                        new LeaderForwarder(
-                                blocked,
-                                transport,
-                                "n3",
-                                "127.0.0.1:3",
-                                Datacenters.NONE,
-                                ServerRoutes::find));
+        var server = closeAfterTest(
+                new LeaderForwarder(blocked, transport, "n3", "127.0.0.1:3", Datacenters.NONE, ServerRoutes::find));
 
         assertThat(write(server, set("a", "1"))).isTrue();
         assertThat(server.call(get("a", 0, Consistency.DEFAULT)).found()).isTrue();
@@ -455,32 +389,23 @@ class LeaderForwarderTest {
         lagging.consensus.depose();
         leader.put("a", "old");
         leader.put("a", "new");
-        var local =
-                new ServerClient.Forwarding() {
-                    @Override
-                    public ServerClient serverClient() {
-                        return lagging.server;
-                    }
+        var local = new ServerClient.Forwarding() {
+            @Override
+            public ServerClient serverClient() {
+                return lagging.server;
+            }
 
-                    @Override
-                    public List<String> peers() {
-                        return List.of("127.0.0.1:3", follower.leader);
-                    }
-                };
+            @Override
+            public List<String> peers() {
+                return List.of("127.0.0.1:3", follower.leader);
+            }
+        };
         Transport transport = closeAfterTest(new Transport(() -> "", null));
-        var server =
-                closeAfterTest(
-                        new LeaderForwarder(
-                                local,
-                                transport,
-                                "n3",
-                                "127.0.0.1:3",
-                                Datacenters.NONE,
-                                ServerRoutes::find));
+        var server = closeAfterTest(
+                new LeaderForwarder(local, transport, "n3", "127.0.0.1:3", Datacenters.NONE, ServerRoutes::find));
         ServerRequest stale = get("a", 0, Consistency.STALE);
         long oldIndex = server.call(stale).index();
-        var blocked =
-                new TestServer.Pending(() -> server.call(get("a", oldIndex, Consistency.STALE)));
+        var blocked = new TestServer.Pending(() -> server.call(get("a", oldIndex, Consistency.STALE)));
         assertThat(blocked).isNotDone();
 
         lagging.consensus.setLastContactMillis(60_000);
@@ -509,8 +434,7 @@ class LeaderForwarderTest {
         leader.put("a", "1");
         long index = modified("a");
 
-        var parked =
-                new TestServer.Pending(() -> forwarder.call(get("a", index, Consistency.DEFAULT)));
+        var parked = new TestServer.Pending(() -> forwarder.call(get("a", index, Consistency.DEFAULT)));
 
         await().until(() -> busyProbes.get() >= 2);
         assertThat(idleProbes).hasValue(0);
@@ -520,39 +444,25 @@ class LeaderForwarderTest {
 
     /** Serves the leader on another address, and returns that address. */
     private String serveCountingProbes(AtomicInteger probes) throws IOException {
-        var counting =
-                new ServerClient.Forwarding() {
-                    @Override
-                    public ServerClient serverClient() {
-                        return leader.server;
-                    }
+        var counting = new ServerClient.Forwarding() {
+            @Override
+            public ServerClient serverClient() {
+                return leader.server;
+            }
 
-                    @Override
-                    public List<String> peers() {
-                        probes.incrementAndGet();
-                        return List.of();
-                    }
-                };
+            @Override
+            public List<String> peers() {
+                probes.incrementAndGet();
+                return List.of();
+            }
+        };
         Transport transport = closeAfterTest(new Transport(() -> "", null));
-        var router =
-                closeAfterTest(
-                        new LeaderForwarder(
-                                leader.server,
-                                transport,
-                                "n3",
-                                "127.0.0.1:8300",
-                                Datacenters.NONE,
-                                ServerRoutes::find));
-        transport.serve(
-                new RpcServer(
-                                counting,
-                                router,
-                                () -> null,
-                                Datacenters.NONE,
-                                ServerRoutes::find,
-                                () -> false)
-                        .service("n3"));
-        return "127.0.0.1:" + transport.listen(new InetSocketAddress("127.0.0.1", 0)).getPort();
+        var router = closeAfterTest(new LeaderForwarder(
+                leader.server, transport, "n3", "127.0.0.1:8300", Datacenters.NONE, ServerRoutes::find));
+        transport.serve(new RpcServer(counting, router, () -> null, Datacenters.NONE, ServerRoutes::find, () -> false)
+                .service("n3"));
+        return "127.0.0.1:"
+                + transport.listen(new InetSocketAddress("127.0.0.1", 0)).getPort();
     }
 
     @Test
@@ -560,8 +470,7 @@ class LeaderForwarderTest {
         restartFollower("127.0.0.1:2");
         assertThatThrownBy(() -> write(connectToFollower(), set("a", "1"), 100))
                 .isInstanceOfSatisfying(
-                        ApiException.class,
-                        e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.NO_LEADER))
+                        ApiException.class, e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.NO_LEADER))
                 .hasMessage("the server at 127.0.0.1:2 is not responding");
     }
 
@@ -570,11 +479,11 @@ class LeaderForwarderTest {
         String leaderAddress = follower.leader;
         restartFollower("");
         TestServer.Pending pendingRead = sendAsync(get("a", 0, Consistency.DEFAULT), 7000);
-        CompletableFuture<Boolean> written =
-                CompletableFuture.supplyAsync(() -> write(forwarder, set("b", "1")));
+        CompletableFuture<Boolean> written = CompletableFuture.supplyAsync(() -> write(forwarder, set("b", "1")));
         await().until(() -> forwardedCount() == 2);
         follower.leader = leaderAddress;
-        assertThat(pendingRead.orTimeout(WAIT_SECONDS, TimeUnit.SECONDS).join().found()).isFalse();
+        assertThat(pendingRead.orTimeout(WAIT_SECONDS, TimeUnit.SECONDS).join().found())
+                .isFalse();
         assertThat(written.orTimeout(WAIT_SECONDS, TimeUnit.SECONDS).join()).isTrue();
     }
 
@@ -585,14 +494,13 @@ class LeaderForwarderTest {
         follower.leader = "127.0.0.1:" + followerAddress.getPort();
         RpcTarget server = connectToFollower();
         // Until the follower has connected to itself, the error is "not responding".
-        await().untilAsserted(() ->
-                assertThatThrownBy(() -> server.send(get("a", 0, Consistency.DEFAULT), within(200)))
-                        .hasMessageContaining("No cluster leader"));
+        await().untilAsserted(() -> assertThatThrownBy(() -> server.send(get("a", 0, Consistency.DEFAULT), within(200)))
+                .hasMessageContaining("No cluster leader"));
     }
 
     /**
-     * A server that applies every write but reports an unknown outcome for every second write, as
-     * if the response had been lost.
+     * A server that applies every write but reports an unknown outcome for every second write, as if the response had
+     * been lost.
      */
     private final class LossyServer implements ServerClient {
         final AtomicInteger calls = new AtomicInteger();
@@ -653,48 +561,41 @@ class LeaderForwarderTest {
         leader.put("counter", "0");
         for (int i = 0; i < 50; i++) {
             long index = modified("counter");
-            var cas =
-                    new KvWrite(
-                            KvWrite.Verb.CAS,
-                            "counter",
-                            Integer.toString(i + 1).getBytes(UTF_8),
-                            0,
-                            index,
-                            null);
+            var cas = new KvWrite(
+                    KvWrite.Verb.CAS, "counter", Integer.toString(i + 1).getBytes(UTF_8), 0, index, null);
             assertThat(write(forwarder, cas)).isTrue();
         }
         assertThat(lossy.calls).hasValue(100);
     }
 
     /**
-     * A request that changes the leader must not be repeated on the new leader, which would
-     * transfer the leadership again or reject the request.
+     * A request that changes the leader must not be repeated on the new leader, which would transfer the leadership
+     * again or reject the request.
      */
     @ParameterizedTest
-    @ValueSource(
-            strings = {"POST /v1/operator/raft/transfer-leader", "DELETE /v1/operator/raft/peer"})
+    @ValueSource(strings = {"POST /v1/operator/raft/transfer-leader", "DELETE /v1/operator/raft/peer"})
     void waitsForFormerLeaderToCompleteRaftOperation(String route) throws Exception {
         var former = new SlowServer();
         restartFollower(serve(former, closeAfterTest(new Transport(() -> "", null)), "n3"));
         String formerAddress = follower.leader;
-        var operation =
-                new TestServer.Pending(
-                        () -> forwarder.call(ServerRequest.of(ServerRoutes.find(route))));
+        var operation = new TestServer.Pending(() -> forwarder.call(ServerRequest.of(ServerRoutes.find(route))));
         var write = new TestServer.Pending(() -> forwarder.call(TestServer.request(set("a", ""))));
         await().until(() -> former.calls.get() == 2);
 
         String next = serve(leader.server, closeAfterTest(new Transport(() -> "", null)), "n4");
         follower.peers = List.of("127.0.0.1:1", formerAddress, next);
         follower.leader = next;
-        assertThat(isTrue(reply(write))).as("an ordinary write moves to the new leader").isTrue();
+        assertThat(isTrue(reply(write)))
+                .as("an ordinary write moves to the new leader")
+                .isTrue();
         former.release.countDown();
 
         assertThat(new String(reply(operation).body(), UTF_8)).isEqualTo("\"former leader\"");
     }
 
     /**
-     * A retried write can reach a server that has already applied the write but does not know the
-     * leader. The retry must fail until a leader is elected.
+     * A retried write can reach a server that has already applied the write but does not know the leader. The retry
+     * must fail until a leader is elected.
      */
     @Test
     void retryOfAppliedWriteFailsUntilLeaderIsElected() {
@@ -713,11 +614,7 @@ class LeaderForwarderTest {
     void randomFramesDoNotChangeState() {
         Transport clientTransport = closeAfterTest(new Transport(() -> "", null));
         PeerDialer peer =
-                clientTransport.dial(
-                        "",
-                        RpcProtocols.lanClient("c1", connection -> {}),
-                        () -> followerAddress,
-                        20);
+                clientTransport.dial("", RpcProtocols.lanClient("c1", connection -> {}), () -> followerAddress, 20);
         long seed = Long.getLong("registry.seed", 1);
         Random random = new Random(seed);
         long before = leader.consensus.index();
@@ -728,13 +625,12 @@ class LeaderForwarderTest {
                 await().until(() -> peer.connection() != null);
             }
             PeerConnection peerConnection = peer.connection();
-            byte[] response =
-                    peerConnection == null
-                            ? null
-                            : peerConnection
-                                    .call((byte) random.nextInt(6), body, 5000, 100)
-                                    .exceptionally(error -> null)
-                                    .join();
+            byte[] response = peerConnection == null
+                    ? null
+                    : peerConnection
+                            .call((byte) random.nextInt(6), body, 5000, 100)
+                            .exceptionally(error -> null)
+                            .join();
             assertThat(response == null || response.length < 200 + body.length)
                     .as("seed %d", seed)
                     .isTrue();

@@ -26,39 +26,29 @@ import registry.server.state.StateWatches;
 import registry.server.state.Tx;
 
 /**
- * Tests that a blocking query notices an event that arrives just before it waits. There is no race:
- * the query's own thread causes the event and then parks, as it would for a contended lock.
+ * Tests that a blocking query notices an event that arrives just before it waits. There is no race: the query's own
+ * thread causes the event and then parks, as it would for a contended lock.
  */
 class LostWakeupTest {
     private static final String DATA = "data";
     private static final RpcRoute ROUTE = new RpcRoute.Unknown("Test.Read", RpcRoute.Kind.QUERY);
 
-    private final StateStore store =
-            new StateStore(new StateWatches(waiters -> waiters.forEach(Semaphore::release)));
+    private final StateStore store = new StateStore(new StateWatches(waiters -> waiters.forEach(Semaphore::release)));
     private final LocalConsensus consensus =
-            new LocalConsensus(
-                    new Fsm(
-                            store,
-                            Clock.SYSTEM,
-                            () -> {},
-                            () -> {},
-                            _ -> {},
-                            HeapMonitor.ofProcess()));
+            new LocalConsensus(new Fsm(store, Clock.SYSTEM, () -> {}, () -> {}, _ -> {}, HeapMonitor.ofProcess()));
     private final Hook beforeRegistration = new Hook();
     private final Hook beforeWait = new Hook();
-    private final ReadPlan plan =
-            ReadPlan.of(
-                    List.of(DATA),
-                    state -> {
-                        beforeWait.runOnce();
-                        return state.index(DATA);
-                    },
-                    (_, caller) -> caller.rules().equals(CompiledPolicy.ALL));
+    private final ReadPlan plan = ReadPlan.of(
+            List.of(DATA),
+            state -> {
+                beforeWait.runOnce();
+                return state.index(DATA);
+            },
+            (_, caller) -> caller.rules().equals(CompiledPolicy.ALL));
 
     @AutoClose
     private final BlockingQueries reads =
-            new BlockingQueries(
-                    store, consensus, _ -> plan, BlockingQueries.newCache(), new RevocableAccess());
+            new BlockingQueries(store, consensus, _ -> plan, BlockingQueries.newCache(), new RevocableAccess());
 
     @BeforeEach
     void writeData() {
@@ -90,11 +80,10 @@ class LostWakeupTest {
 
     @Test
     void noticesLossOfLeadership() {
-        beforeWait.event =
-                () -> {
-                    consensus.depose();
-                    reads.leadershipLost();
-                };
+        beforeWait.event = () -> {
+            consensus.depose();
+            reads.leadershipLost();
+        };
 
         assertQueryIsRejected();
     }
@@ -158,13 +147,11 @@ class LostWakeupTest {
             beforeRegistration.runOnce();
             return state.index(TokenResolver.SCOPE) == 0
                     ? Authorizer.ALLOW_ALL
-                    : new Authorizer(
-                            Authorizer.ANONYMOUS, CompiledPolicy.of(List.of(), false), false);
+                    : new Authorizer(Authorizer.ANONYMOUS, CompiledPolicy.of(List.of(), false), false);
         }
 
         @Override
-        public State visible(
-                State state, Authorizer caller, ServerRequest request, Runnable onRow) {
+        public State visible(State state, Authorizer caller, ServerRequest request, Runnable onRow) {
             return state;
         }
 

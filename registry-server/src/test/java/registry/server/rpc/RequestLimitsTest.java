@@ -59,39 +59,31 @@ import registry.server.state.StateCodec;
 import registry.server.txn.TxnEndpoint;
 
 /**
- * Tests that a server enforces request limits itself. The requests go directly to the RPC port,
- * which bypasses the agent's validation.
+ * Tests that a server enforces request limits itself. The requests go directly to the RPC port, which bypasses the
+ * agent's validation.
  */
 class RequestLimitsTest {
     private static final String REGISTER = "PUT /v1/catalog/register";
     private static final int NAME = FieldLimits.MAX_NAME_LENGTH;
 
-    private final TestServer test =
-            new TestServer(
-                    Path.of("unused"),
-                    AclConfig.enabledWith(DefaultPolicy.ALLOW).withInitialManagement("root"));
+    private final TestServer test = new TestServer(
+            Path.of("unused"), AclConfig.enabledWith(DefaultPolicy.ALLOW).withInitialManagement("root"));
     private final Transport serverTransport = new Transport(() -> "", null);
     private final Transport peerTransport = new Transport(() -> "", null);
-    private final LeaderForwarder rpc =
-            new LeaderForwarder(
-                    test.server,
-                    serverTransport,
-                    "n1",
-                    "127.0.0.1:8300",
-                    Datacenters.NONE,
-                    ServerRoutes::find);
+    private final LeaderForwarder rpc = new LeaderForwarder(
+            test.server, serverTransport, "n1", "127.0.0.1:8300", Datacenters.NONE, ServerRoutes::find);
     private RemoteServer remote;
 
     @BeforeEach
     void connect() throws IOException {
         serverTransport.serve(rpc.service(() -> false));
         InetSocketAddress address = serverTransport.listen(new InetSocketAddress("127.0.0.1", 0));
-        PeerDialer dialer =
-                peerTransport.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
+        PeerDialer dialer = peerTransport.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
         await().until(() -> dialer.connection() != null);
         // A forwarded request bypasses the router, so only the server's own checks apply.
         remote = new RemoteServer("n1", dialer, true);
-        await().ignoreExceptions().until(() -> send(read("GET /v1/acl/token/self", "")).found());
+        await().ignoreExceptions()
+                .until(() -> send(read("GET /v1/acl/token/self", "")).found());
     }
 
     @AfterEach
@@ -103,8 +95,7 @@ class RequestLimitsTest {
     }
 
     private ApiResponse send(ServerRequest request) throws InterruptedException {
-        var attempts =
-                new RetryState(null, 5_000, 5_000, Duration.ofSeconds(30), System.nanoTime());
+        var attempts = new RetryState(null, 5_000, 5_000, Duration.ofSeconds(30), System.nanoTime());
         return remote.send(request, attempts);
     }
 
@@ -118,7 +109,8 @@ class RequestLimitsTest {
 
     /** Builds a write request. Single quotes in {@code json} stand for double quotes. */
     private static ServerRequest write(String method, String json, Object... values) {
-        return read(method, "").withBody(json.replace('\'', '"').formatted(values).getBytes(UTF_8));
+        return read(method, "")
+                .withBody(json.replace('\'', '"').formatted(values).getBytes(UTF_8));
     }
 
     private static ServerRequest service(String fields, Object... values) {
@@ -135,10 +127,7 @@ class RequestLimitsTest {
 
     private static ServerRequest txnSet(int count, int valueBytes) {
         String value = Base64.getEncoder().encodeToString(new byte[valueBytes]);
-        return txn(
-                TxnEndpoint.APPLY.name(),
-                count,
-                "{'KV':{'Verb':'set','Key':'k','Value':'" + value + "'}}");
+        return txn(TxnEndpoint.APPLY.name(), count, "{'KV':{'Verb':'set','Key':'k','Value':'" + value + "'}}");
     }
 
     private static String x(int length) {
@@ -150,21 +139,19 @@ class RequestLimitsTest {
     }
 
     /** Expects that a request of size {@code max} succeeds and the next larger one is rejected. */
-    private DynamicTest limit(
-            String name, int max, String error, IntFunction<ServerRequest> request) {
-        return dynamicTest(
-                name,
-                () -> {
-                    assertThat(send(request.apply(max)).status()).isIn(200, 404);
-                    assertRejected(request.apply(max + 1), error);
-                });
+    private DynamicTest limit(String name, int max, String error, IntFunction<ServerRequest> request) {
+        return dynamicTest(name, () -> {
+            assertThat(send(request.apply(max)).status()).isIn(200, 404);
+            assertRejected(request.apply(max + 1), error);
+        });
     }
 
     private void assertRejected(ServerRequest request, String error) {
         assertThatThrownBy(() -> send(request))
                 .hasMessageContaining(error)
                 .isInstanceOfSatisfying(
-                        ApiException.class, e -> assertThat(e.kind().httpStatus()).isIn(400, 413));
+                        ApiException.class,
+                        e -> assertThat(e.kind().httpStatus()).isIn(400, 413));
     }
 
     @TestFactory
@@ -181,48 +168,24 @@ class RequestLimitsTest {
                         "parameter count",
                         1024,
                         "Too many query parameters",
-                        n ->
-                                read(
-                                        health,
-                                        "s",
-                                        Collections.nCopies(n, "tag=a").toArray(String[]::new))),
+                        n -> read(health, "s", Collections.nCopies(n, "tag=a").toArray(String[]::new))),
                 limit("client", 256, "client address", n -> read(health, "s").withClient(x(n))),
-                limit(
-                        "node name",
-                        NAME,
-                        "Invalid Node",
-                        n -> write(REGISTER, "{'Node':'%s','Address':'a'}", x(n))),
+                limit("node name", NAME, "Invalid Node", n -> write(REGISTER, "{'Node':'%s','Address':'a'}", x(n))),
                 limit(
                         "service name",
                         NAME,
                         "Invalid Service",
-                        n ->
-                                write(
-                                        REGISTER,
-                                        "{'Node':'n','Address':'a','Service':{'ID':'i','Service':'%s'}}",
-                                        x(n))),
+                        n -> write(REGISTER, "{'Node':'n','Address':'a','Service':{'ID':'i','Service':'%s'}}", x(n))),
                 limit("service ID", NAME, "Invalid ID", n -> service("'ID':'%s'", x(n))),
                 limit("tag", 32 << 10, "Invalid Tags", n -> service("'Tags':['%s']", x(n))),
-                limit(
-                        "tag count",
-                        4096,
-                        "too many elements",
-                        n -> service("'Tags':[%s]", repeat(n, _ -> "\"t\""))),
+                limit("tag count", 4096, "too many elements", n -> service("'Tags':[%s]", repeat(n, _ -> "\"t\""))),
                 limit(
                         "all tags",
                         128,
                         "too long in total",
                         n -> service("'Tags':[%s]", repeat(n, _ -> '"' + x(1024) + '"'))),
-                limit(
-                        "map key",
-                        NAME,
-                        "key in TaggedAddresses",
-                        n -> service("'TaggedAddresses':{'%s':{}}", x(n))),
-                limit(
-                        "free-form key",
-                        NAME,
-                        "key in Proxy",
-                        n -> service("'Proxy':{'a':[{'%s':1}]}", x(n))),
+                limit("map key", NAME, "key in TaggedAddresses", n -> service("'TaggedAddresses':{'%s':{}}", x(n))),
+                limit("free-form key", NAME, "key in Proxy", n -> service("'Proxy':{'a':[{'%s':1}]}", x(n))),
                 limit(
                         "free-form depth",
                         32,
@@ -232,33 +195,24 @@ class RequestLimitsTest {
                         "check output",
                         1 << 20,
                         "Invalid Output",
-                        n ->
-                                write(
-                                        REGISTER,
-                                        "{'Node':'n','Address':'a','Check':{'Name':'c','Output':'%s'}}",
-                                        x(n))),
+                        n -> write(REGISTER, "{'Node':'n','Address':'a','Check':{'Name':'c','Output':'%s'}}", x(n))),
                 limit(
                         "tags repeated in checks",
                         32,
                         "multiplied by the number of its checks",
-                        n ->
-                                write(
-                                        REGISTER,
-                                        "{'Node':'n','Address':'a','Service':{'Service':'many','Tags':['%s']},'Checks':[%s]}",
-                                        x(32_000),
-                                        repeat(
-                                                n,
-                                                "{\"Name\":\"c%d\",\"ServiceID\":\"many\"}"
-                                                        ::formatted))),
+                        n -> write(
+                                REGISTER,
+                                "{'Node':'n','Address':'a','Service':{'Service':'many','Tags':['%s']},'Checks':[%s]}",
+                                x(32_000),
+                                repeat(n, "{\"Name\":\"c%d\",\"ServiceID\":\"many\"}"::formatted))),
                 limit(
                         "JSON tokens",
                         65_529,
                         "Token count",
-                        n ->
-                                write(
-                                        TxnEndpoint.APPLY.name(),
-                                        "{'Unknown':[%s],'Ops':[{'KV':{'Verb':'delete','Key':'k'}}]}",
-                                        repeat(n - 10, _ -> "1"))),
+                        n -> write(
+                                TxnEndpoint.APPLY.name(),
+                                "{'Unknown':[%s],'Ops':[{'KV':{'Verb':'delete','Key':'k'}}]}",
+                                repeat(n - 10, _ -> "1"))),
                 limit(
                         "JSON body",
                         (2 << 20) - 2,
@@ -281,38 +235,23 @@ class RequestLimitsTest {
                         "reads in a transaction",
                         128,
                         "too many operations",
-                        n ->
-                                txn(
-                                        TxnEndpoint.READ.name(),
-                                        n,
-                                        "{'KV':{'Verb':'get-or-empty','Key':'k'}}")),
+                        n -> txn(TxnEndpoint.READ.name(), n, "{'KV':{'Verb':'get-or-empty','Key':'k'}}")),
                 limit(
                         "name in a transaction",
                         NAME,
                         "Invalid Node",
-                        n ->
-                                txn(
-                                        TxnEndpoint.APPLY.name(),
-                                        1,
-                                        "{'Node':{'Verb':'set','Node':{'Node':'" + x(n) + "'}}}")),
+                        n -> txn(
+                                TxnEndpoint.APPLY.name(), 1, "{'Node':{'Verb':'set','Node':{'Node':'" + x(n) + "'}}}")),
                 limit(
                         "session name",
                         NAME,
                         "Invalid Name",
-                        n ->
-                                write(
-                                        "PUT /v1/session/create",
-                                        "{'Node':'n','Checks':[],'Name':'%s'}",
-                                        x(n))),
+                        n -> write("PUT /v1/session/create", "{'Node':'n','Checks':[],'Name':'%s'}", x(n))),
                 limit(
                         "query name",
                         NAME,
                         "Invalid Name",
-                        n ->
-                                write(
-                                        "POST /v1/query",
-                                        "{'Name':'%s','Service':{'Service':'s'}}",
-                                        x(n))),
+                        n -> write("POST /v1/query", "{'Name':'%s','Service':{'Service':'s'}}", x(n))),
                 limit(
                         "token description",
                         1 << 20,
@@ -322,11 +261,7 @@ class RequestLimitsTest {
                         "Autopilot tag",
                         NAME,
                         "Invalid UpgradeVersionTag",
-                        n ->
-                                write(
-                                        "PUT /v1/operator/autopilot/configuration",
-                                        "{'UpgradeVersionTag':'%s'}",
-                                        x(n))));
+                        n -> write("PUT /v1/operator/autopilot/configuration", "{'UpgradeVersionTag':'%s'}", x(n))));
     }
 
     @Test
@@ -346,23 +281,20 @@ class RequestLimitsTest {
     @Test
     void replacesImplausibleCheckTimeByLeaderTime() throws Exception {
         Instant start = Instant.now().minusSeconds(1);
-        List<String> times =
-                List.of(
-                        "2020-02-03T04:05:06Z",
-                        "-999999999-01-01T00:00:00Z",
-                        "+1000000000-01-01T00:00:00Z",
-                        "9999-01-01T00:00:00Z");
+        List<String> times = List.of(
+                "2020-02-03T04:05:06Z",
+                "-999999999-01-01T00:00:00Z",
+                "+1000000000-01-01T00:00:00Z",
+                "9999-01-01T00:00:00Z");
         for (int i = 0; i < times.size(); i++) {
-            send(
-                    write(
-                            AgentNodeEndpoint.REGISTER.name(),
-                            "{'Node':'n','Address':'a','Checks':[{'Name':'c%d','Output':'x','Since':'%s'}]}",
-                            i,
-                            times.get(i)));
+            send(write(
+                    AgentNodeEndpoint.REGISTER.name(),
+                    "{'Node':'n','Address':'a','Checks':[{'Name':'c%d','Output':'x','Since':'%s'}]}",
+                    i,
+                    times.get(i)));
         }
 
-        HealthCheck[] checks =
-                Json.read(send(read("GET /v1/health/node/", "n")).body(), HealthCheck[].class);
+        HealthCheck[] checks = Json.read(send(read("GET /v1/health/node/", "n")).body(), HealthCheck[].class);
         assertThat(checks[0].since()).isEqualTo(times.getFirst());
         assertThat(List.of(checks).subList(1, times.size()))
                 .allSatisfy(check -> assertThat(check.since()).isBetween(start, Instant.now()));
@@ -374,57 +306,49 @@ class RequestLimitsTest {
         String name = x(60_000);
         String json =
                 "{'Node':'%1$s','NodeMeta':{'%1$s':''},'Service':{'ID':'%1$s','Service':'%1$s'},'Checks':[{'CheckID':'%1$s'}]}";
-        replay(
-                new CatalogOp.Register(
-                        Json.read(write(REGISTER, json, name).body(), CatalogRegistration.class)));
+        replay(new CatalogOp.Register(Json.read(write(REGISTER, json, name).body(), CatalogRegistration.class)));
         for (String key : List.of(name, name + "2")) {
-            replay(
-                    new KvOp.Write(
-                            new KvWrite(KvWrite.Verb.SET, key, new byte[600_000], 0, 0, null)));
+            replay(new KvOp.Write(new KvWrite(KvWrite.Verb.SET, key, new byte[600_000], 0, 0, null)));
         }
-        TokenContext.as(
-                "root",
-                () -> {
-                    byte[] archive =
-                            TestServer.get(test.callAsync(SnapshotEndpoint.save().streamed(false)))
-                                    .body();
-                    try {
-                        new RestoreUploader(test.server).run(new ByteArrayInputStream(archive));
-                    } catch (IOException e) {
-                        throw new AssertionError(e);
-                    }
-                    return archive;
-                });
+        TokenContext.as("root", () -> {
+            byte[] archive = TestServer.get(
+                            test.callAsync(SnapshotEndpoint.save().streamed(false)))
+                    .body();
+            try {
+                new RestoreUploader(test.server).run(new ByteArrayInputStream(archive));
+            } catch (IOException e) {
+                throw new AssertionError(e);
+            }
+            return archive;
+        });
 
         assertThat(send(read("GET /v1/kv/", name, "raw")).body()).hasSize(600_000);
         assertThat(text(read("GET /v1/catalog/service/", name))).contains(name);
-        assertThat(Json.tree(send(read("GET /v1/catalog/services", "")).body()).has(name)).isTrue();
+        assertThat(Json.tree(send(read("GET /v1/catalog/services", "")).body()).has(name))
+                .isTrue();
         assertThat(text(read("GET /v1/health/history", ""))).isEqualTo("[]");
 
         send(read("DELETE /v1/kv/", name));
         send(txn(TxnEndpoint.APPLY.name(), 1, "{'KV':{'Verb':'delete','Key':'" + name + "2'}}"));
         send(write("PUT /v1/catalog/deregister", "{'Node':'%1$s','ServiceID':'%1$s'}", name));
         assertThat(text(read("GET /v1/catalog/service/", name))).isEqualTo("[]");
-        send(
-                txn(
-                        TxnEndpoint.APPLY.name(),
-                        1,
-                        "{'Node':{'Verb':'delete','Node':{'Node':'" + name + "'}}}"));
+        send(txn(TxnEndpoint.APPLY.name(), 1, "{'Node':{'Verb':'delete','Node':{'Node':'" + name + "'}}}"));
         assertThat(text(read("GET /v1/catalog/nodes", ""))).isEqualTo("[]");
         assertThat(text(read("GET /v1/kv/", "", "keys"))).isEqualTo("[]");
     }
 
     @Test
     void checksShareTheTagsOfTheirServiceAfterSnapshotIsLoaded() throws Exception {
-        send(
-                write(
-                        REGISTER,
-                        "{'Node':'n','Address':'a','Service':{'Service':'s','Tags':['%s']},'Checks':[%s]}",
-                        x(1000),
-                        repeat(2, "{\"Name\":\"c%d\",\"ServiceID\":\"s\"}"::formatted)));
+        send(write(
+                REGISTER,
+                "{'Node':'n','Address':'a','Service':{'Service':'s','Tags':['%s']},'Checks':[%s]}",
+                x(1000),
+                repeat(2, "{\"Name\":\"c%d\",\"ServiceID\":\"s\"}"::formatted)));
 
         List<HealthCheck> checks = CatalogTable.checksOn(reloadedState(), "n");
-        assertThat(checks.get(0).serviceTags()).hasSize(1).isSameAs(checks.get(1).serviceTags());
+        assertThat(checks.get(0).serviceTags())
+                .hasSize(1)
+                .isSameAs(checks.get(1).serviceTags());
     }
 
     @Test
@@ -432,10 +356,9 @@ class RequestLimitsTest {
         send(service("'Port':1"));
         var snapshot = new ByteArrayOutputStream();
         test.consensus.applier().snapshot().writeTo(snapshot);
-        byte[] damaged =
-                snapshot.toString(ISO_8859_1)
-                        .replace("\"Service\":{", "\"Unknown\":{")
-                        .getBytes(ISO_8859_1);
+        byte[] damaged = snapshot.toString(ISO_8859_1)
+                .replace("\"Service\":{", "\"Unknown\":{")
+                .getBytes(ISO_8859_1);
 
         assertThatThrownBy(() -> new StateCodec(Fsm.TABLES).read(new ByteArrayInputStream(damaged)))
                 .isInstanceOf(IOException.class);
@@ -443,8 +366,7 @@ class RequestLimitsTest {
 
     /** Applies a command directly, bypassing the request limits. */
     private void replay(Op<?> op) {
-        new LogProposer(test.consensus, (Fsm) test.consensus.applier(), new VirtualClock())
-                .propose(op);
+        new LogProposer(test.consensus, (Fsm) test.consensus.applier(), new VirtualClock()).propose(op);
     }
 
     private State reloadedState() throws IOException {

@@ -67,13 +67,10 @@ class ResponseCacheTest {
         String large = "x".repeat(10_000);
         for (boolean inName : List.of(true, false)) {
             var cache = new ResponseCache(100_000);
-            List<ServerRequest> requests =
-                    IntStream.range(0, 10)
-                            .mapToObj(i ->
-                                    inName
-                                            ? request(i + large, Map.of())
-                                            : request("a", Map.of("tag", List.of(i + large))))
-                            .toList();
+            List<ServerRequest> requests = IntStream.range(0, 10)
+                    .mapToObj(i ->
+                            inName ? request(i + large, Map.of()) : request("a", Map.of("tag", List.of(i + large))))
+                    .toList();
             requests.forEach(request -> cache.put(request, ALL, 1, response(1)));
             assertThat(cache.get(requests.getFirst(), ALL, 1)).isNull();
             assertThat(cache.get(requests.getLast(), ALL, 1)).isNotNull();

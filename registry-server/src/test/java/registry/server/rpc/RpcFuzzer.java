@@ -30,18 +30,16 @@ import registry.server.members.AgentNodeEndpoint;
 import registry.server.txn.TxnEndpoint;
 
 /**
- * Fuzzes the RPC messages of port 8300. If the input can be decoded as a request, it is sent to a
- * server, which must not fail with an internal error. The server's state is reset after each
- * successful write, so that inputs do not affect each other.
+ * Fuzzes the RPC messages of port 8300. If the input can be decoded as a request, it is sent to a server, which must
+ * not fail with an internal error. The server's state is reset after each successful write, so that inputs do not
+ * affect each other.
  */
 public final class RpcFuzzer {
-    private static final String REGISTRATION =
-            """
+    private static final String REGISTRATION = """
             {"Node": "n", "Address": "a", "Service": {"Service": "s", "Tags": ["t"], "Proxy": {"a": [1]}},
              "Checks": [{"Name": "c", "ServiceID": "s", "Since": "2020-01-01T00:00:00Z", "Definition": {"TTL": "1s"}}]}
             """;
-    private static final String TXN =
-            """
+    private static final String TXN = """
             {"Ops": [{"KV": {"Verb": "set", "Key": "k", "Value": "YQ==", "Flags": 1}},
                      {"Service": {"Verb": "get", "Node": "n", "Service": {"ID": "s"}}}]}
             """;
@@ -64,27 +62,15 @@ public final class RpcFuzzer {
         addWrite("PUT /v1/catalog/register", REGISTRATION);
         addWrite(TxnEndpoint.APPLY.name(), TXN);
         addWrite("PUT /v1/kv/", "value");
-        addWrite(
-                "PUT /v1/session/create",
-                "{\"Node\":\"n\",\"Checks\":[],\"TTL\":\"10s\",\"LockDelay\":1}");
+        addWrite("PUT /v1/session/create", "{\"Node\":\"n\",\"Checks\":[],\"TTL\":\"10s\",\"LockDelay\":1}");
         addWrite(
                 "POST /v1/query",
                 "{\"Template\":{\"Type\":\"name_prefix_match\",\"Regexp\":\"(a)\"},\"Service\":{\"Service\":\"${match(1)}\"}}");
-        addWrite(
-                "PUT /v1/acl/token",
-                "{\"ExpirationTTL\":\"1h\",\"ServiceIdentities\":[{\"ServiceName\":\"s\"}]}");
-        add(ServerRequest.of(TxnEndpoint.READ).withBody(TXN.replace("set", "get").getBytes(UTF_8)));
-        add(
-                TestServer.query(
-                        "GET /v1/health/service/",
-                        "s",
-                        0,
-                        Duration.ZERO,
-                        "tag=t",
-                        "filter=Node.Node==n"));
-        Corpus.add(
-                RpcCodec.encodeResponse(
-                        ApiResponse.json(Json.write(true)).with("Header", "value")));
+        addWrite("PUT /v1/acl/token", "{\"ExpirationTTL\":\"1h\",\"ServiceIdentities\":[{\"ServiceName\":\"s\"}]}");
+        add(ServerRequest.of(TxnEndpoint.READ)
+                .withBody(TXN.replace("set", "get").getBytes(UTF_8)));
+        add(TestServer.query("GET /v1/health/service/", "s", 0, Duration.ZERO, "tag=t", "filter=Node.Node==n"));
+        Corpus.add(RpcCodec.encodeResponse(ApiResponse.json(Json.write(true)).with("Header", "value")));
         Corpus.add(RpcCodec.status(RemoteServer.Status.NONE));
         Corpus.add(RpcCodec.error(ApiException.noLeader()));
     }
@@ -121,10 +107,7 @@ public final class RpcFuzzer {
         }
     }
 
-    /**
-     * Runs the decoder and returns its result, or null if the input is malformed or encodes an
-     * error.
-     */
+    /** Runs the decoder and returns its result, or null if the input is malformed or encodes an error. */
     private static <T> T decode(Callable<T> decoder) throws Exception {
         try {
             return decoder.call();

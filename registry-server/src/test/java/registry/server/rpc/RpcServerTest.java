@@ -40,8 +40,7 @@ import registry.server.kv.KvEndpoint;
 class RpcServerTest {
     private static final String LEADER = "127.0.0.1:8300";
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
-    private static final ConditionFactory QUICKLY =
-            await().pollInSameThread().pollInterval(Duration.ofMillis(1));
+    private static final ConditionFactory QUICKLY = await().pollInSameThread().pollInterval(Duration.ofMillis(1));
 
     /** A leader whose requests ignore interrupts and run until the test ends them. */
     private static final class SlowLeader implements ServerClient {
@@ -66,23 +65,18 @@ class RpcServerTest {
     }
 
     private final SlowLeader leader = new SlowLeader();
-    @AutoClose private final Transport transport = new Transport(() -> "", null);
+
+    @AutoClose
+    private final Transport transport = new Transport(() -> "", null);
 
     @AutoClose
     private final LeaderForwarder forwarder =
-            new LeaderForwarder(
-                    leader, transport, "n1", LEADER, Datacenters.NONE, ServerRoutes::find);
+            new LeaderForwarder(leader, transport, "n1", LEADER, Datacenters.NONE, ServerRoutes::find);
 
     private volatile boolean isImporting;
 
     private final RpcServer server =
-            new RpcServer(
-                    leader,
-                    forwarder,
-                    () -> null,
-                    Datacenters.NONE,
-                    ServerRoutes::find,
-                    () -> isImporting);
+            new RpcServer(leader, forwarder, () -> null, Datacenters.NONE, ServerRoutes::find, () -> isImporting);
 
     @Test
     void servesOnlyStatusDuringImport() throws Exception {
@@ -91,15 +85,9 @@ class RpcServerTest {
         transport.serve(server.service("n1"));
         InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));
         var read = ServerRequest.of(KvEndpoint.GET, "a");
-        var requests =
-                List.of(
-                        write(1),
-                        read,
-                        read.with(Consistency.STALE),
-                        read.waiting(1, Duration.ofMinutes(1)));
+        var requests = List.of(write(1), read, read.with(Consistency.STALE), read.waiting(1, Duration.ofMinutes(1)));
         try (var client = new Transport(() -> "", null)) {
-            PeerDialer peer =
-                    client.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
+            PeerDialer peer = client.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
             QUICKLY.until(() -> peer.connection() != null);
             var remote = new RemoteServer("n1", peer, false);
             var retry = new RetryState(null, 7000, 7000, Duration.ZERO, System.nanoTime());
@@ -111,8 +99,7 @@ class RpcServerTest {
             assertThat(leader.isCalled).isFalse();
             var reportedLeader = new CompletableFuture<String>();
             await().until(() -> {
-                remote.requestStatus(
-                        (status, _) -> reportedLeader.complete(status.leader()), () -> {});
+                remote.requestStatus((status, _) -> reportedLeader.complete(status.leader()), () -> {});
                 return reportedLeader.isDone();
             });
             assertThat(reportedLeader).isCompletedWithValue(LEADER);
@@ -141,8 +128,7 @@ class RpcServerTest {
     }
 
     @Test
-    void queuesLargeWritesWithoutDelayingSmallOnesAndDropsThoseOfClosedConnections()
-            throws Exception {
+    void queuesLargeWritesWithoutDelayingSmallOnesAndDropsThoseOfClosedConnections() throws Exception {
         leader.response.complete(ApiResponse.json(Json.write(true)));
         transport.serve(server.service("n1"));
         InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));
@@ -170,32 +156,26 @@ class RpcServerTest {
     void statusMayBeLateWhileThousandsOfRequestsArePending() throws Exception {
         var received = new AtomicInteger();
         var status = new CompletableFuture<PeerConnection.Request>();
-        transport.serve(
-                RpcProtocols.lanServer(
-                        "n1",
-                        request -> {
-                            if (request.type() == RpcCodec.STATUS) {
-                                status.complete(request);
-                            } else {
-                                received.incrementAndGet();
-                            }
-                        }));
+        transport.serve(RpcProtocols.lanServer("n1", request -> {
+            if (request.type() == RpcCodec.STATUS) {
+                status.complete(request);
+            } else {
+                received.incrementAndGet();
+            }
+        }));
         InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));
         try (var client = new Transport(() -> "", null)) {
-            PeerDialer peer =
-                    client.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
+            PeerDialer peer = client.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
             QUICKLY.until(() -> peer.connection() != null);
             var remote = new RemoteServer("n1", peer, false);
             var retry = new RetryState(null, 7000, 7000, Duration.ZERO, System.nanoTime());
             for (int n = 0; n < 5_000; n++) {
                 Thread.startVirtualThread(
-                        new FutureTask<>(
-                                () -> remote.send(ServerRequest.of(KvEndpoint.GET, "a"), retry)));
+                        new FutureTask<>(() -> remote.send(ServerRequest.of(KvEndpoint.GET, "a"), retry)));
             }
             await().until(() -> received.get() == 5_000);
             var isResponsive = new CompletableFuture<Boolean>();
-            remote.requestStatus(
-                    (_, _) -> isResponsive.complete(true), () -> isResponsive.complete(false));
+            remote.requestStatus((_, _) -> isResponsive.complete(true), () -> isResponsive.complete(false));
             await().during(Duration.ofMillis(1_500)).until(() -> !isResponsive.isDone());
             status.get().reply(RpcCodec.status(RemoteServer.Status.NONE));
             assertThat(isResponsive.get()).isTrue();
@@ -206,18 +186,14 @@ class RpcServerTest {
         return TestServer.request(new KvWrite(KvWrite.Verb.SET, "a", new byte[bytes], 0, 0, null));
     }
 
-    private static TestServer.Pending send(
-            Transport client, InetSocketAddress address, ServerRequest request) {
-        PeerDialer peer =
-                client.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
+    private static TestServer.Pending send(Transport client, InetSocketAddress address, ServerRequest request) {
+        PeerDialer peer = client.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
         QUICKLY.until(() -> peer.connection() != null);
         var retry = new RetryState(null, 7000, 7000, Duration.ZERO, System.nanoTime());
-        return new TestServer.Pending(
-                () -> new RemoteServer("n1", peer, false).send(request, retry));
+        return new TestServer.Pending(() -> new RemoteServer("n1", peer, false).send(request, retry));
     }
 
-    private void assertChargedUntilEnd(ClientQuota quota, ServerRequest request)
-            throws IOException {
+    private void assertChargedUntilEnd(ClientQuota quota, ServerRequest request) throws IOException {
         await().until(() -> quota.used() == 0);
         transport.serve(server.service("n1"));
         InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));

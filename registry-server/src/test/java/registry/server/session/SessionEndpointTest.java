@@ -29,7 +29,8 @@ import registry.server.TestServer;
 class SessionEndpointTest {
     private static final long SECOND = 1_000_000_000;
 
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     @BeforeEach
     void register() {
@@ -38,8 +39,7 @@ class SessionEndpointTest {
     }
 
     private String create(String behavior, String ttl, long lockDelay, String... checks) {
-        return test.createSession(
-                new Session("", "", "x", lockDelay, behavior, ttl, List.of(checks), null, 0, 0));
+        return test.createSession(new Session("", "", "x", lockDelay, behavior, ttl, List.of(checks), null, 0, 0));
     }
 
     private boolean kv(Verb verb, String key, String session) {
@@ -69,8 +69,7 @@ class SessionEndpointTest {
         "c,'',''",
     })
     void combinesChecksAndNodeChecksLikeConsul(String checks, String nodeChecks, String expected) {
-        test.register(
-                """
+        test.register("""
                 {"Node": "x", "Address": "10.0.0.1", "Checks": [
                   {"Name": "serfHealth", "Status": "passing"}, {"Name": "d", "Status": "passing"}]}
                 """);
@@ -84,16 +83,14 @@ class SessionEndpointTest {
 
         String id = test.write("PUT /v1/session/create", "", body).path("ID").asText();
 
-        Session[] created =
-                Json.read(test.get("GET /v1/session/info/", id).body(), Session[].class);
+        Session[] created = Json.read(test.get("GET /v1/session/info/", id).body(), Session[].class);
         assertThat(created[0].nodeChecks()).isEqualTo(words(expected));
     }
 
     /** The name in a session determines which tokens may read it. */
     @Test
     void sessionHasNodeNameAsCapitalizedInCatalog() {
-        String id =
-                test.createSession(new Session("", "", "X", 0, "", "", List.of("c"), null, 0, 0));
+        String id = test.createSession(new Session("", "", "X", 0, "", "", List.of("c"), null, 0, 0));
         assertThat(test.text("GET /v1/session/info/", id)).contains("\"Node\":\"x\"");
 
         test.register("{\"Node\":\"X\",\"Address\":\"10.0.0.1\"}");
@@ -141,14 +138,10 @@ class SessionEndpointTest {
         assertThat(kv(Verb.LOCK, "k", b)).isTrue();
     }
 
-    /**
-     * Starts a write in the background and waits until it has been proposed. The caller must stall
-     * commits first.
-     */
+    /** Starts a write in the background and waits until it has been proposed. The caller must stall commits first. */
     private <T> CompletableFuture<T> propose(Supplier<T> write) {
         int before = test.consensus.uncommitted();
-        CompletableFuture<T> result =
-                CompletableFuture.supplyAsync(write, Thread::startVirtualThread);
+        CompletableFuture<T> result = CompletableFuture.supplyAsync(write, Thread::startVirtualThread);
         await().until(() -> test.consensus.uncommitted() > before);
         return result;
     }
@@ -160,11 +153,9 @@ class SessionEndpointTest {
         String rival = create("", "", 0);
         kv(Verb.LOCK, "k", holder);
         test.consensus.stall();
-        var _ =
-                propose(() ->
-                        releasedByCheck
-                                ? test.deregister("{\"Node\":\"x\",\"CheckID\":\"c\"}")
-                                : test.session("destroy", holder));
+        var _ = propose(() -> releasedByCheck
+                ? test.deregister("{\"Node\":\"x\",\"CheckID\":\"c\"}")
+                : test.session("destroy", holder));
         advanceClock(Duration.ofSeconds(27));
         CompletableFuture<Boolean> acquiredDuringStall = propose(() -> kv(Verb.LOCK, "k", rival));
 
@@ -271,7 +262,6 @@ class SessionEndpointTest {
         assertThat(exists(a)).isTrue();
         advanceClock(Duration.ofMillis(1));
         awaitWakeUp().until(() -> !exists(a));
-        assertThatThrownBy(() -> test.session("renew", a))
-                .hasMessage("Session id '" + a + "' not found");
+        assertThatThrownBy(() -> test.session("renew", a)).hasMessage("Session id '" + a + "' not found");
     }
 }

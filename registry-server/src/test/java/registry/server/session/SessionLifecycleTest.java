@@ -29,13 +29,12 @@ import registry.server.state.StateWatches;
 class SessionLifecycleTest {
     private static final String NODE_ID = "11111111-2222-3333-4444-555555555555";
 
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     @BeforeEach
     void registerNodes() {
-        register(
-                "{'ID':'%s','Node':'x','Address':'a','Service':{'Service':'web'}}"
-                        .formatted(NODE_ID));
+        register("{'ID':'%s','Node':'x','Address':'a','Service':{'Service':'web'}}".formatted(NODE_ID));
         register("{'Node':'y','Address':'b'}");
         setCheck("x", "disk", "passing");
         setCheck("x", "other", "passing");
@@ -74,9 +73,9 @@ class SessionLifecycleTest {
         store.replace(test.state());
         long deadline = store.current().get(SessionTable.SESSIONS, id).deadline();
 
-        assertThat(new SessionTimers(store, () -> deadline - 1, Clock.SYSTEM).due()).isEmpty();
-        assertThat(new SessionTimers(store, () -> deadline, Clock.SYSTEM).due())
-                .containsExactly(id);
+        assertThat(new SessionTimers(store, () -> deadline - 1, Clock.SYSTEM).due())
+                .isEmpty();
+        assertThat(new SessionTimers(store, () -> deadline, Clock.SYSTEM).due()).containsExactly(id);
     }
 
     @Test
@@ -99,7 +98,9 @@ class SessionLifecycleTest {
         long before = test.index("GET /v1/session/list", "");
         String id = create("'TTL':'10s'");
         long created = test.index("GET /v1/session/list", "");
-        assertThat(created).isGreaterThan(before).isEqualTo(info(id).path("CreateIndex").asLong());
+        assertThat(created)
+                .isGreaterThan(before)
+                .isEqualTo(info(id).path("CreateIndex").asLong());
 
         test.session("renew", id);
         assertThat(test.index("GET /v1/session/list", "")).isEqualTo(created);
@@ -111,11 +112,7 @@ class SessionLifecycleTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '"',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
                     'NodeChecks':['disk']             | x | disk       | critical | false
                     'NodeChecks':['DISK']             | x | disk       | critical | false
                     'NodeChecks':['other','disk']     | x | disk       | critical | false
@@ -136,8 +133,7 @@ class SessionLifecycleTest {
 
     @Test
     void endsWithItsServiceButNotWithAnotherNode() {
-        register(
-                "{'Node':'x','SkipNodeUpdate':true,'Check':{'Name':'http','ServiceID':'web','Status':'passing'}}");
+        register("{'Node':'x','SkipNodeUpdate':true,'Check':{'Name':'http','ServiceID':'web','Status':'passing'}}");
         String id = create("'ServiceChecks':[{'ID':'http'}]");
 
         test.deregister("{\"Node\":\"y\"}");
@@ -169,18 +165,12 @@ class SessionLifecycleTest {
 
     private static State registerNode(State state, String name, boolean byAgent) {
         JsonNode body = json("{'ID':'%s','Node':'%s','Address':'a'}".formatted(NODE_ID, name));
-        var register =
-                new CatalogOp.Register(
-                        Json.read(Json.write(body), CatalogRegistration.class), byAgent);
+        var register = new CatalogOp.Register(Json.read(Json.write(body), CatalogRegistration.class), byAgent);
         return Fsm.after(state, state.index() + 1, state.time(), register);
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '"',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
                     {'Node':''}                                       | Must provide Node
                     {'Node':'unknown'}                                | Missing node registration
                     {'Node':'x','NodeChecks':['unknown']}             | Missing check 'unknown'
@@ -204,16 +194,11 @@ class SessionLifecycleTest {
     void acceptsTtlAtItsLimits(String ttl, long graceMillis) {
         String id = create("'TTL':'%s'".formatted(ttl));
 
-        assertThat(test.state().get(SessionTable.SESSIONS, id).graceMillis())
-                .isEqualTo(graceMillis);
+        assertThat(test.state().get(SessionTable.SESSIONS, id).graceMillis()).isEqualTo(graceMillis);
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '"',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
                     'Name':'default'   | 15000
                     'LockDelay':null   | 15000
                     'LockDelay':5      | 5000
@@ -252,9 +237,7 @@ class SessionLifecycleTest {
     }
 
     private void setCheck(String node, String id, String status) {
-        register(
-                "{'Node':'%s','SkipNodeUpdate':true,'Check':{'Name':'%s','Status':'%s'}}"
-                        .formatted(node, id, status));
+        register("{'Node':'%s','SkipNodeUpdate':true,'Check':{'Name':'%s','Status':'%s'}}".formatted(node, id, status));
     }
 
     private void register(String body) {

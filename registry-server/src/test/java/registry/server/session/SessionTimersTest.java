@@ -33,14 +33,11 @@ class SessionTimersTest {
 
     @Test
     void sessionIsNotDueUntilItsLastConcurrentRenewalEnds() {
-        List<String> dueDuringRenewal =
-                timers.renewing(
-                        ID,
-                        () -> {
-                            renewAt(1_000);
-                            time.set(60_000);
-                            return timers.due();
-                        });
+        List<String> dueDuringRenewal = timers.renewing(ID, () -> {
+            renewAt(1_000);
+            time.set(60_000);
+            return timers.due();
+        });
 
         assertThat(dueDuringRenewal).isEmpty();
         assertDueAt(60_000 + GRACE_MILLIS);
@@ -50,15 +47,12 @@ class SessionTimersTest {
     void sessionIsNotDueWhileItsCreationIsInProgress() {
         removeSession();
 
-        List<String> dueDuringCreation =
-                timers.renewing(
-                        ID,
-                        () -> {
-                            assertThat(timers.due()).isEmpty();
-                            storeSession(GRACE_MILLIS);
-                            time.set(60_000);
-                            return timers.due();
-                        });
+        List<String> dueDuringCreation = timers.renewing(ID, () -> {
+            assertThat(timers.due()).isEmpty();
+            storeSession(GRACE_MILLIS);
+            time.set(60_000);
+            return timers.due();
+        });
 
         assertThat(dueDuringCreation).isEmpty();
         assertDueAt(60_000 + GRACE_MILLIS);
@@ -68,10 +62,9 @@ class SessionTimersTest {
     @Test
     void failedRenewalDoesNotKeepSessionForever() {
         time.set(5_000);
-        Supplier<String> failure =
-                () -> {
-                    throw ApiException.rejected("leadership lost");
-                };
+        Supplier<String> failure = () -> {
+            throw ApiException.rejected("leadership lost");
+        };
 
         assertThatThrownBy(() -> timers.renewing(ID, failure)).hasMessage("leadership lost");
 
@@ -83,12 +76,10 @@ class SessionTimersTest {
         time.set(5_000);
         storeSession(5_000 + GRACE_MILLIS);
 
-        timers.renewing(
-                ID,
-                () -> {
-                    clock.advance(Duration.ofSeconds(25));
-                    return ID;
-                });
+        timers.renewing(ID, () -> {
+            clock.advance(Duration.ofSeconds(25));
+            return ID;
+        });
 
         assertDueAt(30_000 + GRACE_MILLIS);
     }

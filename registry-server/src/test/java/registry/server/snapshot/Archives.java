@@ -12,8 +12,7 @@ public final class Archives {
 
     public static byte[] of(State state, List<TableDef<?>> tables) throws IOException {
         var out = new ByteArrayOutputStream();
-        SnapshotArchive.write(
-                new ArchiveInfo("", state.index(), 1, 1, "dc1", "n1", "c1"), state, tables, out);
+        SnapshotArchive.write(new ArchiveInfo("", state.index(), 1, 1, "dc1", "n1", "c1"), state, tables, out);
         return out.toByteArray();
     }
 }

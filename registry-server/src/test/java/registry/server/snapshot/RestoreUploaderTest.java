@@ -38,7 +38,8 @@ import registry.server.state.TableDef;
 /** Tests that a restore is atomic, reproduces the saved state, and never decreases an index. */
 @Tag("verify")
 class RestoreUploaderTest {
-    @TempDir private Path dir;
+    @TempDir
+    private Path dir;
 
     /** Returns the response to each test query, with indexes removed. */
     private static Map<ServerRequest, String> responses(TestServer test) {
@@ -48,8 +49,7 @@ class RestoreUploaderTest {
             responses.put(
                     request,
                     reply.found()
-                            + new String(reply.body(), UTF_8)
-                                    .replaceAll("\"(Create|Modify|Lock)Index\":\\d+", ""));
+                            + new String(reply.body(), UTF_8).replaceAll("\"(Create|Modify|Lock)Index\":\\d+", ""));
         }
         return responses;
     }
@@ -74,8 +74,7 @@ class RestoreUploaderTest {
     private static List<byte[]> split(byte[] archive, int chunkBytes) {
         var chunks = new ArrayList<byte[]>();
         for (int from = 0; from < archive.length; from += chunkBytes) {
-            chunks.add(
-                    Arrays.copyOfRange(archive, from, Math.min(archive.length, from + chunkBytes)));
+            chunks.add(Arrays.copyOfRange(archive, from, Math.min(archive.length, from + chunkBytes)));
         }
         return chunks;
     }
@@ -135,8 +134,7 @@ class RestoreUploaderTest {
                     RandomWrites.writeOne(other, random);
                     saved.add(new Saved(save(other), responses(other)));
                 }
-                if (restoreWithInterruption(
-                        local, saved.get(random.nextInt(saved.size())), random)) {
+                if (restoreWithInterruption(local, saved.get(random.nextInt(saved.size())), random)) {
                     committed++;
                 }
             }
@@ -147,12 +145,11 @@ class RestoreUploaderTest {
     }
 
     /**
-     * Runs a restore with random retries and restarts, and abandons the upload partway in about
-     * half of the calls. Asserts that the restore takes effect either completely or not at all, and
-     * returns whether it was committed.
+     * Runs a restore with random retries and restarts, and abandons the upload partway in about half of the calls.
+     * Asserts that the restore takes effect either completely or not at all, and returns whether it was committed.
      */
-    private static boolean restoreWithInterruption(
-            TestServer test, Saved saved, SplittableRandom random) throws IOException {
+    private static boolean restoreWithInterruption(TestServer test, Saved saved, SplittableRandom random)
+            throws IOException {
         Map<ServerRequest, String> before = responses(test);
         Map<ServerRequest, Long> indexes = indexes(test);
         Map<ServerRequest, TestServer.Pending> parked = new LinkedHashMap<>();
@@ -174,8 +171,7 @@ class RestoreUploaderTest {
             assertThat(responses(test)).as("after a restart").isEqualTo(before);
         }
         if (cut < chunks.size()) {
-            assertThatThrownBy(() -> commit(test, id, chunks.size()))
-                    .isInstanceOf(ApiException.class);
+            assertThatThrownBy(() -> commit(test, id, chunks.size())).isInstanceOf(ApiException.class);
             assertThat(responses(test)).isEqualTo(before);
             test.server.write(SnapshotEndpoint.DROP, new RestoreOp.Drop(id));
             return false;
@@ -188,13 +184,12 @@ class RestoreUploaderTest {
         }
         long highest = Collections.max(indexes.values());
         long raised = KvTable.storeIndex(test.state());
-        indexes(test)
-                .forEach((query, index) -> {
-                    assertThat(index).as("%s", query).isBetween(highest + 1, raised);
-                    if (!query.route().equals(KvEndpoint.GET)) {
-                        assertThat(index).as("%s", query).isEqualTo(raised);
-                    }
-                });
+        indexes(test).forEach((query, index) -> {
+            assertThat(index).as("%s", query).isBetween(highest + 1, raised);
+            if (!query.route().equals(KvEndpoint.GET)) {
+                assertThat(index).as("%s", query).isEqualTo(raised);
+            }
+        });
         parked.values().forEach(held -> assertThat(TestServer.get(held).index()).isPositive());
         return true;
     }
@@ -305,8 +300,7 @@ class RestoreUploaderTest {
             stage(test, "third", 0, archive);
             commit(test, "third", 1);
             assertThat(test.get("GET /v1/kv/", "a").found()).isTrue();
-            assertThatThrownBy(() -> stage(test, "second", 1, archive))
-                    .hasMessageContaining("part 0 is missing");
+            assertThatThrownBy(() -> stage(test, "second", 1, archive)).hasMessageContaining("part 0 is missing");
         }
     }
 
@@ -368,8 +362,7 @@ class RestoreUploaderTest {
             test.put("a", "1");
             long index = test.index("GET /v1/kv/", "a");
             stage(test, "r", 0, damaged.toByteArray());
-            assertThatThrownBy(() -> commit(test, "r", 1))
-                    .hasMessage("failed to read snapshot: checksum mismatch");
+            assertThatThrownBy(() -> commit(test, "r", 1)).hasMessage("failed to read snapshot: checksum mismatch");
             assertThat(test.get("GET /v1/kv/", "k").found()).isFalse();
             test.put("a", "2");
             assertThat(test.index("GET /v1/kv/", "a")).isBetween(index + 1, index + 5);
@@ -384,11 +377,6 @@ class RestoreUploaderTest {
         }
         restorable.values().removeIf(is -> is);
         assertThat(restorable.keySet())
-                .containsExactly(
-                        "acl-nodes",
-                        "health-history",
-                        "once-clients",
-                        "restore-parts",
-                        "server-levels");
+                .containsExactly("acl-nodes", "health-history", "once-clients", "restore-parts", "server-levels");
     }
 }

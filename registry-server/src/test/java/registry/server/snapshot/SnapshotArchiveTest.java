@@ -29,8 +29,7 @@ class SnapshotArchiveTest {
         long seed = Long.getLong("registry.seed", 1);
         var random = new SplittableRandom(seed);
         byte[] content = randomContent(random);
-        assertThat(verify(seal(content)))
-                .isEqualTo(SnapshotArchive.inspect(new ByteArrayInputStream(seal(content))));
+        assertThat(verify(seal(content))).isEqualTo(SnapshotArchive.inspect(new ByteArrayInputStream(seal(content))));
         int rounds = 300;
         int rejected = 0;
         for (int round = 0; round < rounds; round++) {
@@ -39,8 +38,7 @@ class SnapshotArchiveTest {
             byte[] archive = seal(changed);
 
             IOException loadError =
-                    catchIOException(() ->
-                            SnapshotArchive.read(new ByteArrayInputStream(archive), Fsm.TABLES));
+                    catchIOException(() -> SnapshotArchive.read(new ByteArrayInputStream(archive), Fsm.TABLES));
             IOException verifyError = catchIOException(() -> verify(archive, Integer.MAX_VALUE));
 
             assertThat(verifyError == null)
@@ -68,8 +66,7 @@ class SnapshotArchiveTest {
         try (var test = new TestServer()) {
             byte[] archive = seal(content(test));
 
-            assertThatThrownBy(() -> verify(archive, 0))
-                    .hasMessageContaining("requires feature level 1");
+            assertThatThrownBy(() -> verify(archive, 0)).hasMessageContaining("requires feature level 1");
         }
     }
 

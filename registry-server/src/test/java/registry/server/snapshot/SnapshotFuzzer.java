@@ -18,9 +18,9 @@ import registry.server.state.State;
 import registry.server.state.StateCodec;
 
 /**
- * Fuzzes the readers for Raft snapshots and for the archives that {@code snapshot restore} accepts.
- * Both must reject invalid input with an {@link IOException}. A Raft snapshot that is accepted must
- * yield a state that can be serialized and read again.
+ * Fuzzes the readers for Raft snapshots and for the archives that {@code snapshot restore} accepts. Both must reject
+ * invalid input with an {@link IOException}. A Raft snapshot that is accepted must yield a state that can be serialized
+ * and read again.
  */
 public final class SnapshotFuzzer {
     private static final StateCodec CODEC = new StateCodec(Fsm.TABLES);
@@ -29,18 +29,14 @@ public final class SnapshotFuzzer {
 
     public static void fuzzerInitialize() throws IOException {
         try (var test = new TestServer()) {
-            test.register(
-                    """
+            test.register("""
                     {"Node": "n", "Address": "a", "Service": {"Service": "s", "Tags": ["t"]},
                      "Checks": [{"Name": "c", "ServiceID": "s", "Output": "down", "Definition": {"TTL": "1s"}}]}
                     """);
             test.put("key", "value");
             test.write("PUT /v1/session/create", "", Map.of("Node", "n", "Checks", List.of()));
-            test.write(
-                    "POST /v1/query", "", Map.of("Name", "q", "Service", Map.of("Service", "s")));
-            var log =
-                    new LogProposer(
-                            test.consensus, (Fsm) test.consensus.applier(), new VirtualClock());
+            test.write("POST /v1/query", "", Map.of("Name", "q", "Service", Map.of("Service", "s")));
+            var log = new LogProposer(test.consensus, (Fsm) test.consensus.applier(), new VirtualClock());
             log.propose(new AclRequestParser(Clock.SYSTEM).initialize("secret"));
             var snapshot = new ByteArrayOutputStream();
             test.consensus.applier().snapshot().writeTo(snapshot);

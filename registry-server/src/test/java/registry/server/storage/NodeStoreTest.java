@@ -31,12 +31,10 @@ import org.rocksdb.RocksDBException;
 import registry.testsupport.FileSyncs;
 
 class NodeStoreTest {
-    @TempDir Path tmp;
+    @TempDir
+    Path tmp;
 
-    /**
-     * RocksDB creates column families one at a time, so a power failure can leave some of them
-     * missing.
-     */
+    /** RocksDB creates column families one at a time, so a power failure can leave some of them missing. */
     @Test
     void opensEmptyDatabaseWithMissingColumnFamilies() throws Exception {
         DataDirectory.open(tmp).close();
@@ -49,8 +47,8 @@ class NodeStoreTest {
     }
 
     /**
-     * A missing column family must be detected even without the {@code synced} marker file. The
-     * marker is written without an fsync, so a power failure can lose it.
+     * A missing column family must be detected even without the {@code synced} marker file. The marker is written
+     * without an fsync, so a power failure can lose it.
      */
     @Test
     void rejectsNonEmptyDatabaseWithMissingColumnFamilies() throws Exception {
@@ -97,8 +95,8 @@ class NodeStoreTest {
     }
 
     /**
-     * A stalled write must not occupy a carrier thread. RocksDB blocks in native code, which would
-     * pin the carrier if the write ran on a virtual thread.
+     * A stalled write must not occupy a carrier thread. RocksDB blocks in native code, which would pin the carrier if
+     * the write ran on a virtual thread.
      */
     @Test
     void stalledWritesDoNotBlockOtherVirtualThreads() throws Exception {
@@ -107,22 +105,15 @@ class NodeStoreTest {
             store.db().pauseBackgroundWork();
             try {
                 for (int n = 0; n < 2 * Runtime.getRuntime().availableProcessors(); n++) {
-                    var _ =
-                            threads.submit(() -> {
-                                for (byte row = 0; row < 30; row++) {
-                                    store.put(
-                                            NodeStore.LOCAL,
-                                            new byte[] {row},
-                                            new byte[100_000],
-                                            false);
-                                }
-                            });
+                    var _ = threads.submit(() -> {
+                        for (byte row = 0; row < 30; row++) {
+                            store.put(NodeStore.LOCAL, new byte[] {row}, new byte[100_000], false);
+                        }
+                    });
                 }
-                await().until(() ->
-                        store.db()
-                                .getProperty(
-                                        store.family(NodeStore.LOCAL), "rocksdb.is-write-stopped")
-                                .equals("1"));
+                await().until(() -> store.db()
+                        .getProperty(store.family(NodeStore.LOCAL), "rocksdb.is-write-stopped")
+                        .equals("1"));
                 assertThat(threads.submit(() -> "runs").get(WAIT_SECONDS, SECONDS))
                         .isEqualTo("runs");
             } finally {
@@ -138,8 +129,7 @@ class NodeStoreTest {
             put(store, NodeStore.LOCAL, "k", "local", false);
             put(store, NodeStore.LOG, "k", "log", true);
             put(store, NodeStore.META, "k", "meta", true);
-            store.write(
-                    batch -> batch.delete(store.family(NodeStore.META), "k".getBytes(UTF_8)), true);
+            store.write(batch -> batch.delete(store.family(NodeStore.META), "k".getBytes(UTF_8)), true);
         }
         try (NodeStore store = NodeStore.open(dir)) {
             assertThat(get(store, NodeStore.LOCAL, "k")).isEqualTo("local");
@@ -153,10 +143,9 @@ class NodeStoreTest {
         NodeStore store = NodeStore.open(tmp);
         assertThatThrownBy(() -> NodeStore.open(tmp))
                 .isInstanceOf(IOException.class)
-                .hasMessage(
-                        ("the data directory \"%s\" is in use by process %d; each node needs its"
-                                        + " own data directory")
-                                .formatted(tmp, ProcessHandle.current().pid()));
+                .hasMessage(("the data directory \"%s\" is in use by process %d; each node needs its"
+                                + " own data directory")
+                        .formatted(tmp, ProcessHandle.current().pid()));
         put(store, NodeStore.LOCAL, "still", "works", true);
         store.close();
         NodeStore.open(tmp).close();
@@ -168,8 +157,7 @@ class NodeStoreTest {
         Files.writeString(tmp.resolve("format"), "2\n");
         List<String> before = listing(tmp);
         assertThatThrownBy(() -> NodeStore.open(tmp))
-                .hasMessageContaining(
-                        "contains \"2\", but this version supports only format 1; no data was modified");
+                .hasMessageContaining("contains \"2\", but this version supports only format 1; no data was modified");
         assertThat(listing(tmp)).isEqualTo(before);
     }
 
@@ -195,20 +183,15 @@ class NodeStoreTest {
         for (int start = 0; start < 2; start++) {
             try (NodeStore store = NodeStore.open(image)) {
                 assertThat(get(store, NodeStore.META, "acknowledged")).isEqualTo("yes");
-                assertThat(store.get(NodeStore.LOCAL, "unsynced".getBytes(UTF_8))).isNull();
+                assertThat(store.get(NodeStore.LOCAL, "unsynced".getBytes(UTF_8)))
+                        .isNull();
                 put(store, NodeStore.META, "more", "yes", true);
             }
         }
     }
 
     @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "one byte changed",
-                "zeroed to the end of the block",
-                "records zeroed",
-                "length changed"
-            })
+    @ValueSource(strings = {"one byte changed", "zeroed to the end of the block", "records zeroed", "length changed"})
     void rejectsWalDamageBeforeTail(String damageType) throws IOException {
         Path image = imageOfThousandWrites();
         Path log = newestLog(image);
@@ -280,7 +263,8 @@ class NodeStoreTest {
                 Files.move(data.resolve("db"), tmp.resolve("aside"));
             } else {
                 try (DataDirectory directory = DataDirectory.open(data)) {
-                    assertThat(directory.replaceDatabase(fresh).resolve("db/CURRENT")).exists();
+                    assertThat(directory.replaceDatabase(fresh).resolve("db/CURRENT"))
+                            .exists();
                 }
             }
             try (NodeStore store = NodeStore.open(data)) {
@@ -345,8 +329,8 @@ class NodeStoreTest {
     }
 
     /**
-     * Creates a database with rows in SST files, rows only in the WAL, and an earlier WAL file that
-     * was deleted after a flush.
+     * Creates a database with rows in SST files, rows only in the WAL, and an earlier WAL file that was deleted after a
+     * flush.
      */
     private Path imageWithTables() throws Exception {
         Path image = tmp.resolve("image");
@@ -402,16 +386,14 @@ class NodeStoreTest {
     }
 
     /**
-     * Damages a WAL file. Depending on {@code damageType}, this corrupts either the second block or
-     * the length of a record in the last block. RocksDB mistakes either kind of damage for an
-     * incomplete write at the end of the file.
+     * Damages a WAL file. Depending on {@code damageType}, this corrupts either the second block or the length of a
+     * record in the last block. RocksDB mistakes either kind of damage for an incomplete write at the end of the file.
      */
     private static void damage(byte[] bytes, String damageType) {
         int block = 32 * 1024;
         switch (damageType) {
             case "one byte changed" -> bytes[block + 5000] ^= 1;
-            case "zeroed to the end of the block" ->
-                    Arrays.fill(bytes, block + 8192, 2 * block, (byte) 0);
+            case "zeroed to the end of the block" -> Arrays.fill(bytes, block + 8192, 2 * block, (byte) 0);
             case "records zeroed" -> {
                 // Zero the bytes from a record boundary to the end of the block. RocksDB treats
                 // such zeros as preallocated space.
@@ -435,8 +417,7 @@ class NodeStoreTest {
         }
     }
 
-    private static void put(
-            NodeStore store, String family, String key, String value, boolean sync) {
+    private static void put(NodeStore store, String family, String key, String value, boolean sync) {
         store.put(family, key.getBytes(UTF_8), value.getBytes(UTF_8), sync);
     }
 
@@ -450,9 +431,8 @@ class NodeStoreTest {
 
     private static Path newest(Path dataDir, String kind) throws IOException {
         try (var files = Files.list(dataDir.resolve("db"))) {
-            return files.filter(file ->
-                            file.getFileName().toString().startsWith(kind)
-                                    || file.toString().endsWith("." + kind))
+            return files.filter(file -> file.getFileName().toString().startsWith(kind)
+                            || file.toString().endsWith("." + kind))
                     .max(Path::compareTo)
                     .orElseThrow();
         }
@@ -460,38 +440,37 @@ class NodeStoreTest {
 
     private static List<String> listing(Path dir) throws IOException {
         try (var files = Files.list(dir)) {
-            return files.map(file -> file + " " + file.toFile().length()).sorted().toList();
+            return files.map(file -> file + " " + file.toFile().length())
+                    .sorted()
+                    .toList();
         }
     }
 
     /**
-     * Returns the total size of the files in a directory tree. Files that RocksDB deletes
-     * concurrently count as empty.
+     * Returns the total size of the files in a directory tree. Files that RocksDB deletes concurrently count as empty.
      */
     private static long bytesBelow(Path dir) {
         File[] files = dir.toFile().listFiles();
         return files == null
                 ? dir.toFile().length()
-                : Arrays.stream(files).mapToLong(file -> bytesBelow(file.toPath())).sum();
+                : Arrays.stream(files)
+                        .mapToLong(file -> bytesBelow(file.toPath()))
+                        .sum();
     }
 
     private static void copy(Path from, Path to) throws IOException {
-        Files.walkFileTree(
-                from,
-                new SimpleFileVisitor<>() {
-                    @Override
-                    public FileVisitResult preVisitDirectory(
-                            Path dir, BasicFileAttributes attributes) throws IOException {
-                        Files.createDirectories(to.resolve(from.relativize(dir)));
-                        return FileVisitResult.CONTINUE;
-                    }
+        Files.walkFileTree(from, new SimpleFileVisitor<>() {
+            @Override
+            public FileVisitResult preVisitDirectory(Path dir, BasicFileAttributes attributes) throws IOException {
+                Files.createDirectories(to.resolve(from.relativize(dir)));
+                return FileVisitResult.CONTINUE;
+            }
 
-                    @Override
-                    public FileVisitResult visitFile(Path file, BasicFileAttributes attributes)
-                            throws IOException {
-                        Files.copy(file, to.resolve(from.relativize(file)));
-                        return FileVisitResult.CONTINUE;
-                    }
-                });
+            @Override
+            public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
+                Files.copy(file, to.resolve(from.relativize(file)));
+                return FileVisitResult.CONTINUE;
+            }
+        });
     }
 }

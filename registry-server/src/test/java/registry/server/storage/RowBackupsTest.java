@@ -18,8 +18,11 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.server.storage.RowBackups.Row;
 
 class RowBackupsTest {
-    @TempDir Path dir;
-    @AutoClose private RowBackups backups;
+    @TempDir
+    Path dir;
+
+    @AutoClose
+    private RowBackups backups;
 
     private void put(String key, String value) {
         if (backups == null) {
@@ -31,9 +34,7 @@ class RowBackupsTest {
     private Map<String, String> read() throws IOException {
         Map<String, String> rows = new TreeMap<>();
         for (Row row : new RowBackups(dir).read()) {
-            rows.put(
-                    row.family() + " " + new String(row.key(), UTF_8),
-                    new String(row.value(), UTF_8));
+            rows.put(row.family() + " " + new String(row.key(), UTF_8), new String(row.value(), UTF_8));
         }
         return rows;
     }

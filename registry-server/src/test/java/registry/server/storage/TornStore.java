@@ -18,13 +18,11 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * A RocksDB-backed store that can produce a copy of its files as a power failure would leave them.
- * It tracks how much of the write-ahead log has been synced, so that the copy contains all synced
- * bytes but only some of the unsynced ones. It can also simulate a disk that is slow, is full or
- * ignores fsync.
+ * A RocksDB-backed store that can produce a copy of its files as a power failure would leave them. It tracks how much
+ * of the write-ahead log has been synced, so that the copy contains all synced bytes but only some of the unsynced
+ * ones. It can also simulate a disk that is slow, is full or ignores fsync.
  *
- * <p>RocksDB syncs its other files (SST files and the manifest) before relying on them, so they are
- * copied unchanged.
+ * <p>RocksDB syncs its other files (SST files and the manifest) before relying on them, so they are copied unchanged.
  */
 public final class TornStore extends NodeStore {
     /** The simulated behavior of the disk during a write. */
@@ -84,10 +82,7 @@ public final class TornStore extends NodeStore {
         return recovered;
     }
 
-    /**
-     * Returns the exit code with which the store would have halted the process, or 0 if it has not
-     * tried to halt.
-     */
+    /** Returns the exit code with which the store would have halted the process, or 0 if it has not tried to halt. */
     public int exitCode() {
         return stopped.get();
     }
@@ -126,8 +121,8 @@ public final class TornStore extends NodeStore {
     }
 
     /**
-     * Records that each WAL file is durable up to its current size. This holds after a synced
-     * write, which also makes all earlier writes durable.
+     * Records that each WAL file is durable up to its current size. This holds after a synced write, which also makes
+     * all earlier writes durable.
      */
     private void rememberSynced() throws IOException {
         try (var files = Files.newDirectoryStream(database, "[0-9]*.log")) {
@@ -182,9 +177,7 @@ public final class TornStore extends NodeStore {
         }
     }
 
-    /**
-     * Zeroes the first half of the unsynced bytes, to simulate a disk that wrote them out of order.
-     */
+    /** Zeroes the first half of the unsynced bytes, to simulate a disk that wrote them out of order. */
     private static void tear(Path file, long synced) throws IOException {
         byte[] bytes = Files.readAllBytes(file);
         int from = Math.toIntExact(synced);
@@ -193,9 +186,8 @@ public final class TornStore extends NodeStore {
     }
 
     /**
-     * Copies the completed snapshot files. They would survive a power failure, because each is
-     * synced before it gets its final name. Starts over if the server deletes a snapshot during the
-     * copy.
+     * Copies the completed snapshot files. They would survive a power failure, because each is synced before it gets
+     * its final name. Starts over if the server deletes a snapshot during the copy.
      */
     private static void copySnapshots(Path from, Path to) throws IOException {
         Files.createDirectories(to);
@@ -206,10 +198,7 @@ public final class TornStore extends NodeStore {
             complete = true;
             for (Path file : list(from)) {
                 try {
-                    Files.copy(
-                            file,
-                            to.resolve(file.getFileName()),
-                            StandardCopyOption.REPLACE_EXISTING);
+                    Files.copy(file, to.resolve(file.getFileName()), StandardCopyOption.REPLACE_EXISTING);
                 } catch (NoSuchFileException pruned) {
                     complete = false;
                 }

@@ -21,8 +21,7 @@ class TxnCatalogTest {
         NODE("{'Node':{'Verb':'%s','Node':{'Node':'x','ModifyIndex':%d,'Address':'%s'}}}"),
         SERVICE(
                 "{'Service':{'Verb':'%s','Node':'n','Service':{'ID':'x','Service':'x','ModifyIndex':%d,'Address':'%s'}}}"),
-        CHECK(
-                "{'Check':{'Verb':'%s','Check':{'Node':'n','CheckID':'x','Name':'x','ModifyIndex':%d,'Notes':'%s'}}}");
+        CHECK("{'Check':{'Verb':'%s','Check':{'Node':'n','CheckID':'x','Name':'x','ModifyIndex':%d,'Notes':'%s'}}}");
 
         private final String template;
 
@@ -35,7 +34,8 @@ class TxnCatalogTest {
         }
     }
 
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     @BeforeEach
     void registerNode() {
@@ -116,16 +116,11 @@ class TxnCatalogTest {
     @Test
     void deletesNodeByIdRatherThanByName() throws Exception {
         String id = "11111111-2222-3333-4444-555555555555";
-        send(
-                200,
-                "{'Node':{'Verb':'set','Node':{'ID':'%s','Node':'x','Address':'a'}}}"
-                        .formatted(id));
+        send(200, "{'Node':{'Verb':'set','Node':{'ID':'%s','Node':'x','Address':'a'}}}".formatted(id));
 
         send(200, "{'Node':{'Verb':'delete','Node':{'ID':'%s','Node':'n'}}}".formatted(id));
 
-        assertThat(test.list("GET /v1/catalog/nodes", "", "Node"))
-                .contains("n")
-                .doesNotContain("x");
+        assertThat(test.list("GET /v1/catalog/nodes", "", "Node")).contains("n").doesNotContain("x");
     }
 
     private void assertFails(String ops, String error) throws InterruptedException {

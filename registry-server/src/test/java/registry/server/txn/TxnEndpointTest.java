@@ -21,7 +21,8 @@ import registry.server.TestServer;
 class TxnEndpointTest {
     private static final String UNKNOWN = "11111111-2222-3333-4444-555555555555";
 
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
 
     private static String json(String... ops) {
         return "{\"Ops\":[" + String.join(",", ops).replace('\'', '"') + "]}";
@@ -49,29 +50,26 @@ class TxnEndpointTest {
 
     private String session(String behavior, Duration lockDelay) {
         test.register("{\"Node\":\"n\",\"Address\":\"10.0.0.1\"}");
-        return test.createSession(
-                new Session("", "", "n", lockDelay.toNanos(), behavior, "", List.of(), null, 0, 0));
+        return test.createSession(new Session("", "", "n", lockDelay.toNanos(), behavior, "", List.of(), null, 0, 0));
     }
 
     @Test
     void operationsSeeEarlierChangesAndShareOneIndex() {
-        TxnResult result =
-                apply(
-                        kv("set", "a", "'Value':'YQ=='", "'Flags':7"),
-                        kv("get", "a"),
-                        kv("set", "b"),
-                        kv("get-tree", ""),
-                        kv("delete", "b"),
-                        kv("check-not-exists", "b"));
+        TxnResult result = apply(
+                kv("set", "a", "'Value':'YQ=='", "'Flags':7"),
+                kv("get", "a"),
+                kv("set", "b"),
+                kv("get-tree", ""),
+                kv("delete", "b"),
+                kv("check-not-exists", "b"));
         assertThat(reasons(result)).containsExactly("Must provide key");
-        result =
-                apply(
-                        kv("set", "t/a", "'Value':'YQ=='", "'Flags':7"),
-                        kv("get", "t/a"),
-                        kv("set", "t/b"),
-                        kv("get-tree", "t/"),
-                        kv("delete", "t/b"),
-                        kv("check-not-exists", "t/b"));
+        result = apply(
+                kv("set", "t/a", "'Value':'YQ=='", "'Flags':7"),
+                kv("get", "t/a"),
+                kv("set", "t/b"),
+                kv("get-tree", "t/"),
+                kv("delete", "t/b"),
+                kv("check-not-exists", "t/b"));
         assertThat(result.errors()).isNull();
         assertThat(result.results())
                 .extracting(row -> row.kv().key() + "=" + text(row.kv().value()))
@@ -90,22 +88,17 @@ class TxnEndpointTest {
         test.put("k", "old");
         long index = test.index("GET /v1/kv/", "k");
         var watcher = test.startBlockingQuery("GET /v1/kv/", "k", index);
-        var nodes =
-                test.startBlockingQuery(
-                        "GET /v1/catalog/nodes", "", test.index("GET /v1/catalog/nodes", ""));
-        TxnResult result =
-                apply(
-                        kv("set", "k", "'Value':'YQ=='"),
-                        "{'Node':{'Verb':'set','Node':{'Node':'x','Address':'a'}}}",
-                        kv("check-index", "k", "'Index':1"),
-                        kv("delete-tree", "k"),
-                        kv("get", "k"));
+        var nodes = test.startBlockingQuery("GET /v1/catalog/nodes", "", test.index("GET /v1/catalog/nodes", ""));
+        TxnResult result = apply(
+                kv("set", "k", "'Value':'YQ=='"),
+                "{'Node':{'Verb':'set','Node':{'Node':'x','Address':'a'}}}",
+                kv("check-index", "k", "'Index':1"),
+                kv("delete-tree", "k"),
+                kv("get", "k"));
         assertThat(result.errors())
                 .extracting(failure -> failure.opIndex() + " " + failure.what())
                 .containsExactly(
-                        "2 failed index check for key \"k\", current modify index "
-                                + (index + 1)
-                                + " != 1",
+                        "2 failed index check for key \"k\", current modify index " + (index + 1) + " != 1",
                         "4 key \"k\" doesn't exist");
         assertThat(watcher).isNotDone();
         assertThat(nodes).isNotDone();
@@ -126,14 +119,14 @@ class TxnEndpointTest {
         assertThat(reasons(apply(kv("lock", "k", otherLock))))
                 .containsExactly("failed to lock key \"k\", lock is already held");
         assertThat(reasons(apply(kv("unlock", "k", otherLock))))
-                .containsExactly(
-                        "failed to unlock key \"k\", lock isn't held, or is held by another session");
+                .containsExactly("failed to unlock key \"k\", lock isn't held, or is held by another session");
         assertThat(read(kv("check-session", "k", lock)).errors()).isNull();
         test.session("destroy", one);
         assertThat(reasons(apply(kv("lock", "k", otherLock))))
                 .containsExactly("failed to lock key \"k\" due to lock delay");
         test.nanos.addAndGet(Duration.ofSeconds(5).toNanos());
-        assertThat(apply(kv("lock", "k", otherLock), kv("unlock", "k", otherLock)).errors())
+        assertThat(apply(kv("lock", "k", otherLock), kv("unlock", "k", otherLock))
+                        .errors())
                 .isNull();
         assertThat(reasons(apply(kv("lock", "k", "'Session':'" + UNKNOWN + "'"))))
                 .containsExactly("invalid session \"" + UNKNOWN + "\"");
@@ -147,10 +140,7 @@ class TxnEndpointTest {
         assertThat(test.kv(new KvWrite(KvWrite.Verb.LOCK, "k", new byte[] {1}, 0, 0, holder)))
                 .isTrue();
         TxnResult result =
-                apply(
-                        "{'Node':{'Verb':'delete','Node':{'Node':'n'}}}",
-                        kv("check-not-exists", "k"),
-                        kv("set", "k"));
+                apply("{'Node':{'Verb':'delete','Node':{'Node':'n'}}}", kv("check-not-exists", "k"), kv("set", "k"));
         assertThat(result.errors()).isNull();
         assertThat(test.text("GET /v1/session/list", "")).isEqualTo("[]");
         assertThat(test.index("GET /v1/kv/", "k"))
@@ -168,13 +158,9 @@ class TxnEndpointTest {
         test.put("k", "v");
         long index = test.index("GET /v1/kv/", "k");
         TxnResult result = read(kv("get", "k"), kv("check-index", "k", "'Index':" + index));
-        assertThat(result.results())
-                .extracting(row -> text(row.kv().value()))
-                .containsExactly("v", "");
+        assertThat(result.results()).extracting(row -> text(row.kv().value())).containsExactly("v", "");
         var rejected =
-                test.callAsync(
-                        TestServer.query(
-                                TxnEndpoint.READ.name(), json(kv("set", "k")), 0, Duration.ZERO));
+                test.callAsync(TestServer.query(TxnEndpoint.READ.name(), json(kv("set", "k")), 0, Duration.ZERO));
         assertThat(rejected).isCompletedExceptionally();
         assertThat(test.index("GET /v1/kv/", "k")).isEqualTo(index);
     }

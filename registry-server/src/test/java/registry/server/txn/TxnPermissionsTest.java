@@ -29,12 +29,10 @@ class TxnPermissionsTest {
     @BeforeAll
     static void fill() {
         try (var test = new TestServer()) {
-            test.register(
-                    """
+            test.register("""
                     {"ID": "%s", "Node": "n", "Address": "a", "Service": {"ID": "web1", "Service": "web"},
                      "Checks": [{"Name": "disk"}, {"Name": "http", "ServiceID": "web1"}]}
-                    """
-                            .formatted(NODE_ID));
+                    """.formatted(NODE_ID));
             test.put("app/public", "1");
             test.put("app/secret", "2");
             state = test.state();
@@ -42,11 +40,7 @@ class TxnPermissionsTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '"',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
                     node:n:read                  | {'Node':{'Verb':'get','Node':{'Node':'n'}}}
                     node:n:read                  | {'Node':{'Verb':'get','Node':{'ID':'%s','Node':'other'}}}
                     node:n:read service:web:read | {'Service':{'Verb':'get','Node':'n','Service':{'ID':'web1','Service':'other'}}}
@@ -81,22 +75,15 @@ class TxnPermissionsTest {
 
         TxnResult result = run(String.join(",", ops), List.of("key:app/public:read"), false);
 
-        assertThat(result.results())
-                .map(row -> row.kv().key())
-                .hasSize(4)
-                .containsOnly("app/public");
+        assertThat(result.results()).map(row -> row.kv().key()).hasSize(4).containsOnly("app/public");
     }
 
     /** Runs operations with rules of the form {@code resource:name:access}. */
     private static TxnResult run(String ops, List<String> permissions, boolean allowByDefault) {
-        String rules =
-                permissions.stream()
-                        .map(each ->
-                                "%s \"%s\" { policy = \"%s\" }"
-                                        .formatted((Object[]) each.split(":")))
-                        .collect(Collectors.joining("\n"));
-        var caller =
-                new Authorizer("accessor", CompiledPolicy.of(Rule.parse(rules), allowByDefault));
+        String rules = permissions.stream()
+                .map(each -> "%s \"%s\" { policy = \"%s\" }".formatted((Object[]) each.split(":")))
+                .collect(Collectors.joining("\n"));
+        var caller = new Authorizer("accessor", CompiledPolicy.of(Rule.parse(rules), allowByDefault));
         byte[] json = ("{'Ops':[" + ops + "]}").replace('\'', '"').getBytes(UTF_8);
         return new TxnPermissions(false)
                 .run(

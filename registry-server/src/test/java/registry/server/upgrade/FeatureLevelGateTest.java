@@ -31,11 +31,9 @@ import registry.server.state.Tx;
 
 /** Tests {@code FeatureLevelGate} on a leader that supports feature level 2. */
 class FeatureLevelGateTest {
-    private static final Schema SCHEMA =
-            new Schema(
-                    Stream.concat(Fsm.TABLES.stream(), Stream.of(TrialFeature.NOTES)).toList(), 2);
-    private static final Op<Boolean> NEW_COMMAND =
-            new TrialFeature.PutNote(new TrialFeature.Note("key", "text"));
+    private static final Schema SCHEMA = new Schema(
+            Stream.concat(Fsm.TABLES.stream(), Stream.of(TrialFeature.NOTES)).toList(), 2);
+    private static final Op<Boolean> NEW_COMMAND = new TrialFeature.PutNote(new TrialFeature.Note("key", "text"));
     private static final Op<Boolean> OLD_COMMAND = new Paint(0, List.of(Color.RED));
 
     private enum Color {
@@ -55,47 +53,31 @@ class FeatureLevelGateTest {
     private final List<String> halted = new ArrayList<>();
 
     /** The unmodified state machine of this build. It acts as the older server in these tests. */
-    private final Fsm oldServer =
-            new Fsm(
-                    new StateStore(new StateWatches(_ -> {})),
-                    new VirtualClock(),
-                    () -> {},
-                    () -> {},
-                    halted::add,
-                    HeapMonitor.ofProcess());
+    private final Fsm oldServer = new Fsm(
+            new StateStore(new StateWatches(_ -> {})),
+            new VirtualClock(),
+            () -> {},
+            () -> {},
+            halted::add,
+            HeapMonitor.ofProcess());
 
     private final LocalConsensus consensus = new LocalConsensus(oldServer);
     private final List<Op<?>> logged = new ArrayList<>();
-    private final Proposer log =
-            new Proposer() {
-                @Override
-                public <R> R propose(Op<R> op) {
-                    logged.add(op);
-                    var tx =
-                            new Tx(
-                                    store.current(),
-                                    store.current().index() + 1,
-                                    0,
-                                    null,
-                                    SCHEMA,
-                                    _ -> {});
-                    R result = op.apply(tx);
-                    store.commit(tx);
-                    return result;
-                }
-            };
-    private final Proposer gate =
-            new FeatureLevelGate(
-                    log,
-                    log::propose,
-                    store,
-                    consensus,
-                    op -> op instanceof TrialFeature.PutNote ? 2 : 1,
-                    2);
+    private final Proposer log = new Proposer() {
+        @Override
+        public <R> R propose(Op<R> op) {
+            logged.add(op);
+            var tx = new Tx(store.current(), store.current().index() + 1, 0, null, SCHEMA, _ -> {});
+            R result = op.apply(tx);
+            store.commit(tx);
+            return result;
+        }
+    };
+    private final Proposer gate = new FeatureLevelGate(
+            log, log::propose, store, consensus, op -> op instanceof TrialFeature.PutNote ? 2 : 1, 2);
 
     private static Consensus.PeerLevel server(String name, boolean voter, OptionalInt level) {
-        return new Consensus.PeerLevel(
-                "raft-" + name, new Consensus.Peer("id-" + name, name, "", false, voter), level);
+        return new Consensus.PeerLevel("raft-" + name, new Consensus.Peer("id-" + name, name, "", false, voter), level);
     }
 
     private static Consensus.PeerLevel voter(String name, int level) {
@@ -122,8 +104,7 @@ class FeatureLevelGateTest {
 
     @Test
     void rejectionNamesOlderVotersAndLearnersAndHowToRemoveThem() {
-        consensus.setFeatureLevels(
-                voter("a", 2), server("b", false, OptionalInt.of(1)), unreachable("c"));
+        consensus.setFeatureLevels(voter("a", 2), server("b", false, OptionalInt.of(1)), unreachable("c"));
         assertRejected(
                 NEW_COMMAND,
                 "the request needs feature level 2, which these servers do not support: b (level 1), c (level 1, unreachable). Upgrade them, or remove them from the cluster: run \"registry leave\" on b; run \"registry operator raft remove-peer -id=id-c\" for c");
@@ -172,8 +153,7 @@ class FeatureLevelGateTest {
     @Test
     void olderServerThatIsAddedAfterTheFirstCheckPreventsTheRaise() {
         consensus.setFeatureLevels(voter("a", 2));
-        consensus.setRunningMembershipChange(
-                () -> consensus.setFeatureLevels(voter("a", 2), voter("b", 1)));
+        consensus.setRunningMembershipChange(() -> consensus.setFeatureLevels(voter("a", 2), voter("b", 1)));
         assertRejected(NEW_COMMAND, "b (level 1)");
     }
 
@@ -220,8 +200,7 @@ class FeatureLevelGateTest {
 
     @Test
     void commandThatBypassesTheGateCannotWriteANewTable() {
-        assertThatThrownBy(() -> log.propose(NEW_COMMAND))
-                .hasMessageContaining("needs feature level 2");
+        assertThatThrownBy(() -> log.propose(NEW_COMMAND)).hasMessageContaining("needs feature level 2");
     }
 
     @Test
@@ -230,10 +209,7 @@ class FeatureLevelGateTest {
         var oldLog = new LogProposer(consensus, oldServer, new VirtualClock());
         assertThatThrownBy(() -> oldLog.propose(new FeatureLevelOp.Raise(level)))
                 .isInstanceOf(IllegalStateException.class);
-        assertThat(halted)
-                .singleElement()
-                .asString()
-                .startsWith("the cluster requires feature level " + level);
+        assertThat(halted).singleElement().asString().startsWith("the cluster requires feature level " + level);
     }
 
     private static byte[] archive(int level) throws IOException {

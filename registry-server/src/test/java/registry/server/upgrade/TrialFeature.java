@@ -21,22 +21,18 @@ import registry.server.state.TableDef;
 import registry.server.state.Tx;
 
 /**
- * A test feature that needs more than the base feature level. It has a table, a command and two
- * routes. {@code FeatureLevelIT} compiles it into a copy of the distribution to simulate a future
- * release.
+ * A test feature that needs more than the base feature level. It has a table, a command and two routes.
+ * {@code FeatureLevelIT} compiles it into a copy of the distribution to simulate a future release.
  */
 public final class TrialFeature implements Feature {
     static final int LEVEL = 2;
-    static final TableDef<Note> NOTES =
-            TableDef.of("trial-notes", Note.class, Note::key, List.of())
-                    .sinceLevel(LEVEL)
-                    .restoredBy((note, _, _) -> note, "trial-notes");
+    static final TableDef<Note> NOTES = TableDef.of("trial-notes", Note.class, Note::key, List.of())
+            .sinceLevel(LEVEL)
+            .restoredBy((note, _, _) -> note, "trial-notes");
 
     private static final String PATH = "/v1/trial/";
     private static final List<ServerRoute<Endpoint>> ROUTES =
-            List.of(
-                    ServerRoute.query(PATH, Endpoint::get),
-                    ServerRoute.write("PUT", PATH, Endpoint::put));
+            List.of(ServerRoute.query(PATH, Endpoint::get), ServerRoute.write("PUT", PATH, Endpoint::put));
 
     public record Note(String key, String text) {}
 
@@ -51,8 +47,7 @@ public final class TrialFeature implements Feature {
 
     private record Endpoint(Proposer proposer) {
         ReadPlan get(ServerRequest request) {
-            return ReadPlan.of(
-                    NOTES.name(), (state, _) -> state.table(NOTES).below(request.name()));
+            return ReadPlan.of(NOTES.name(), (state, _) -> state.table(NOTES).below(request.name()));
         }
 
         ApiResponse put(State state, Authorizer caller, ServerRequest request) {
@@ -78,7 +73,6 @@ public final class TrialFeature implements Feature {
 
     @Override
     public List<EndpointSpec<?>> endpoints() {
-        return List.of(
-                new EndpointSpec<>(ROUTES, server -> new Endpoint(server.requestProposer())));
+        return List.of(new EndpointSpec<>(ROUTES, server -> new Endpoint(server.requestProposer())));
     }
 }

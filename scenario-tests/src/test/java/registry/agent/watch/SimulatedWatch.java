@@ -51,27 +51,20 @@ public final class SimulatedWatch {
 
     /** Starts the watch from its saved state, and advances the clock until the condition holds. */
     public void runUntil(BooleanSupplier condition) {
-        WatchHandler handler =
-                (_, notification) -> {
-                    receiver.accept(notification);
-                    return true;
-                };
-        SleeplessClock.Sleeper sleeper =
-                delay -> {
-                    clock.advance(isInventoryDelayed ? delay.minusSeconds(1) : delay);
-                    isInventoryDelayed = false;
-                    if (condition.getAsBoolean()) {
-                        throw new InterruptedException();
-                    }
-                };
+        WatchHandler handler = (_, notification) -> {
+            receiver.accept(notification);
+            return true;
+        };
+        SleeplessClock.Sleeper sleeper = delay -> {
+            clock.advance(isInventoryDelayed ? delay.minusSeconds(1) : delay);
+            isInventoryDelayed = false;
+            if (condition.getAsBoolean()) {
+                throw new InterruptedException();
+            }
+        };
         try {
             var target = new HealthWatch.Target("dc1", leader::summary, new SlowInventory());
-            new HealthWatch(
-                            target,
-                            Duration.ofMinutes(5),
-                            handler,
-                            (_, _) -> {},
-                            new SleeplessClock(clock, sleeper))
+            new HealthWatch(target, Duration.ofMinutes(5), handler, (_, _) -> {}, new SleeplessClock(clock, sleeper))
                     .run(saved, state -> saved = state);
         } catch (InterruptedException stopped) {
             // The condition holds.

@@ -25,24 +25,20 @@ import registry.haproxy.runtime.Slot;
 /** The real error rates and backend reports of registry-haproxy, for a simulated HAProxy. */
 public final class SimulatedController {
     /** A backend in HAProxy has slots even while it has no instances. */
-    private static final Slot UNUSED_SLOT =
-            new Slot(
-                    1,
-                    99,
-                    "srv99",
-                    new Endpoint(InetAddress.getLoopbackAddress(), 1),
-                    Slot.FORCED_MAINTENANCE,
-                    0,
-                    1,
-                    0,
-                    0,
-                    false,
-                    0);
+    private static final Slot UNUSED_SLOT = new Slot(
+            1,
+            99,
+            "srv99",
+            new Endpoint(InetAddress.getLoopbackAddress(), 1),
+            Slot.FORCED_MAINTENANCE,
+            0,
+            1,
+            0,
+            0,
+            false,
+            0);
 
-    private static final ControllerConfig CONFIG =
-            ConfigReader.parse(
-                    Path.of("/simulated/in.yaml"),
-                    """
+    private static final ControllerConfig CONFIG = ConfigReader.parse(Path.of("/simulated/in.yaml"), """
                     data_dir: data
                     services:
                       web: {bind: ":80"}
@@ -88,32 +84,30 @@ public final class SimulatedController {
                 var endpoint = new Endpoint(InetAddress.getLoopbackAddress(), server.port());
                 desired.add(new DesiredServer(endpoint, 1, server.isDraining(), server.name()));
                 slots.get(backend.key())
-                        .add(
-                                new Slot(
-                                        1,
-                                        desired.size(),
-                                        "srv" + desired.size(),
-                                        endpoint,
-                                        server.isDraining() ? Slot.FORCED_DRAIN : 0,
-                                        server.isUp() ? 2 : 0,
-                                        1,
-                                        0,
-                                        server.isUp() ? 6 : 8,
-                                        false,
-                                        0));
+                        .add(new Slot(
+                                1,
+                                desired.size(),
+                                "srv" + desired.size(),
+                                endpoint,
+                                server.isDraining() ? Slot.FORCED_DRAIN : 0,
+                                server.isUp() ? 2 : 0,
+                                1,
+                                0,
+                                server.isUp() ? 6 : 8,
+                                false,
+                                0));
             }
-            views.add(
-                    new View(
-                            SERVICES.get(backend.key()),
-                            true,
-                            desired,
-                            Set.of(),
-                            List.of(),
-                            Set.of(),
-                            null,
-                            null,
-                            null,
-                            backend.isStale()));
+            views.add(new View(
+                    SERVICES.get(backend.key()),
+                    true,
+                    desired,
+                    Set.of(),
+                    List.of(),
+                    Set.of(),
+                    null,
+                    null,
+                    null,
+                    backend.isStale()));
         }
         try {
             errorRates.sample(_ -> "# " + COLUMNS + "\n" + counters, clock.nanos(), clock.now());

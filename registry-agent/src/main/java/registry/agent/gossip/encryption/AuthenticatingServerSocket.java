@@ -11,9 +11,9 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * A server socket whose {@code accept} returns only connections that have completed the gossip
- * handshake. The {@code gossip-accept} thread accepts TCP connections, and each handshake runs on a
- * separate virtual thread, so that a silent client cannot block other members.
+ * A server socket whose {@code accept} returns only connections that have completed the gossip handshake. The
+ * {@code gossip-accept} thread accepts TCP connections, and each handshake runs on a separate virtual thread, so that a
+ * silent client cannot block other members.
  */
 final class AuthenticatingServerSocket extends ServerSocket {
     private static final long ACCEPT_RETRY_DELAY_NANOS = 100_000_000;
@@ -23,10 +23,7 @@ final class AuthenticatingServerSocket extends ServerSocket {
     private final Thread acceptor =
             Thread.ofPlatform().daemon().name("gossip-accept").unstarted(this::run);
 
-    /**
-     * The connections that have completed the handshake. An empty element signals that this socket
-     * is closed.
-     */
+    /** The connections that have completed the handshake. An empty element signals that this socket is closed. */
     private final BlockingQueue<Optional<GossipSocket>> admitted = new LinkedBlockingQueue<>();
 
     AuthenticatingServerSocket(GossipSockets sockets) throws IOException {
@@ -60,8 +57,7 @@ final class AuthenticatingServerSocket extends ServerSocket {
                 LockSupport.parkNanos(ACCEPT_RETRY_DELAY_NANOS);
                 continue;
             }
-            if (!sockets.handshakes.tryAcquire(
-                    socket.getInetAddress(), socket, GossipSocket.HANDSHAKE_BYTES)) {
+            if (!sockets.handshakes.tryAcquire(socket.getInetAddress(), socket, GossipSocket.HANDSHAKE_BYTES)) {
                 socket.closeQuietly();
                 continue;
             }

@@ -24,8 +24,8 @@ import registry.common.encryption.HandshakeRejectedException;
 import registry.common.encryption.Keyring;
 
 /**
- * An encrypted or plaintext TCP connection between members. Writes are queued and never block, so a
- * frozen peer cannot stall the sender. {@code connect} blocks until the handshake has finished.
+ * An encrypted or plaintext TCP connection between members. Writes are queued and never block, so a frozen peer cannot
+ * stall the sender. {@code connect} blocks until the handshake has finished.
  */
 final class GossipSocket extends Socket {
     /** The magic bytes with which the JGroups TCP transport starts a connection. */
@@ -118,23 +118,19 @@ final class GossipSocket extends Socket {
     }
 
     /**
-     * Performs the handshake of an incoming connection, blocking until it completes or fails. Also
-     * buffers the JGroups connection header, so that the transport's acceptor thread does not have
-     * to wait for the header.
+     * Performs the handshake of an incoming connection, blocking until it completes or fails. Also buffers the JGroups
+     * connection header, so that the transport's acceptor thread does not have to wait for the header.
      *
-     * @return whether the connection should be passed to the transport; false if it was rejected or
-     *     was only a probe
+     * @return whether the connection should be passed to the transport; false if it was rejected or was only a probe
      */
     boolean admit() {
         GossipSockets.schedule(sockets.handshakeTimeout, this::closeIfHandshakePending);
         try {
             if (!sockets.keyring().admits(getInetAddress())) {
-                throw new HandshakeRejectedException(
-                        "the peer's address is not in serf_lan_allowed_cidrs");
+                throw new HandshakeRejectedException("the peer's address is not in serf_lan_allowed_cidrs");
             }
             Session admitted = acceptHandshake();
-            IdentityProbe.Request probed =
-                    admitted == null ? null : IdentityProbe.read(admitted.in());
+            IdentityProbe.Request probed = admitted == null ? null : IdentityProbe.read(admitted.in());
             if (admitted == null || (probed == null && !hasConnectionHeader(admitted.in()))) {
                 throw new IOException(
                         "the peer did not start a gossip session: the connection was a port probe or used another protocol");
@@ -158,24 +154,23 @@ final class GossipSocket extends Socket {
     }
 
     /**
-     * Runs the server side of the encryption handshake and returns the session. If the peer does
-     * not start a handshake, returns a plaintext session. Returns null if the peer only asks
-     * whether this node accepts plaintext, or disconnects before it sends its MAC.
+     * Runs the server side of the encryption handshake and returns the session. If the peer does not start a handshake,
+     * returns a plaintext session. Returns null if the peer only asks whether this node accepts plaintext, or
+     * disconnects before it sends its MAC.
      */
     private @Nullable Session acceptHandshake() throws IOException {
         InputStream in = buffered();
         in.mark(COOKIE.length);
         if (Arrays.equals(in.readNBytes(COOKIE.length), Handshake.MAGIC)) {
-            return Handshake.accept(
-                    Handshake.Context.GOSSIP, sockets.keyring(), in, super.getOutputStream());
+            return Handshake.accept(Handshake.Context.GOSSIP, sockets.keyring(), in, super.getOutputStream());
         }
         in.reset();
         return new Session(in, super.getOutputStream(), null);
     }
 
     /**
-     * Returns whether the stream starts with a JGroups connection header: cookie, version, address
-     * length and address. A valid header is left unconsumed.
+     * Returns whether the stream starts with a JGroups connection header: cookie, version, address length and address.
+     * A valid header is left unconsumed.
      */
     private static boolean hasConnectionHeader(InputStream stream) throws IOException {
         stream.mark(COOKIE.length + 2 * Short.BYTES + MAX_ADDRESS_BYTES);
@@ -229,8 +224,7 @@ final class GossipSocket extends Socket {
     }
 
     /**
-     * An output stream that queues data for a sender thread and closes the connection if the peer
-     * falls too far behind.
+     * An output stream that queues data for a sender thread and closes the connection if the peer falls too far behind.
      */
     private final class QueuedOutputStream extends OutputStream {
         private final BlockingQueue<byte[]> queue = new LinkedBlockingQueue<>();
@@ -251,8 +245,7 @@ final class GossipSocket extends Socket {
                 closeQuietly();
                 throw new SocketException("send queue is full because the peer is not reading");
             }
-            sockets.sessions.charge(
-                    getInetAddress(), GossipSocket.this, length + MESSAGE_OVERHEAD_BYTES);
+            sockets.sessions.charge(getInetAddress(), GossipSocket.this, length + MESSAGE_OVERHEAD_BYTES);
             if (isClosed()) {
                 throw new SocketException("send queue is full because the peer is not reading");
             }
@@ -266,10 +259,7 @@ final class GossipSocket extends Socket {
                 while (next != END_OF_STREAM) {
                     out.write(next);
                     queued.addAndGet(-next.length);
-                    sockets.sessions.charge(
-                            getInetAddress(),
-                            GossipSocket.this,
-                            -next.length - MESSAGE_OVERHEAD_BYTES);
+                    sockets.sessions.charge(getInetAddress(), GossipSocket.this, -next.length - MESSAGE_OVERHEAD_BYTES);
                     if (queue.isEmpty()) {
                         out.flush();
                     }

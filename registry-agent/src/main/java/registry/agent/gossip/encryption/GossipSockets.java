@@ -26,16 +26,16 @@ import registry.common.limit.MemoryBudget;
 import registry.common.os.FileDescriptorLimit;
 
 /**
- * The factory for gossip TCP connections. When a key is removed from the keyring, the factory
- * closes the connections that use that key after a short grace period.
+ * The factory for gossip TCP connections. When a key is removed from the keyring, the factory closes the connections
+ * that use that key after a short grace period.
  */
 public final class GossipSockets extends DefaultSocketFactory {
     private static final Logger log = LoggerFactory.getLogger(GossipSockets.class);
     private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(5);
 
     /**
-     * The delay between removing a key and closing the connections that use it, so that messages in
-     * transit, such as the response to the removal, can still arrive.
+     * The delay between removing a key and closing the connections that use it, so that messages in transit, such as
+     * the response to the removal, can still arrive.
      */
     private static final Duration KEY_REMOVAL_GRACE_PERIOD = Duration.ofMillis(300);
 
@@ -44,25 +44,16 @@ public final class GossipSockets extends DefaultSocketFactory {
     final Duration handshakeTimeout;
     final Set<GossipSocket> encrypted = ConcurrentHashMap.newKeySet();
 
-    /**
-     * The per-address limit, which is high because all agents of a test cluster may share one
-     * address.
-     */
+    /** The per-address limit, which is high because all agents of a test cluster may share one address. */
     private static final int MAX_CONNECTIONS_PER_ADDRESS = 512;
 
     /** The incoming connections that are not authenticated yet. They can evict only each other. */
-    final ConnectionLimiter<GossipSocket> handshakes =
-            MemoryBudget.AUXILIARY.newLimiter(
-                    FileDescriptorLimit.share(1),
-                    MAX_CONNECTIONS_PER_ADDRESS,
-                    GossipSocket::closeQuietly);
+    final ConnectionLimiter<GossipSocket> handshakes = MemoryBudget.AUXILIARY.newLimiter(
+            FileDescriptorLimit.share(1), MAX_CONNECTIONS_PER_ADDRESS, GossipSocket::closeQuietly);
 
     /** The established connections in both directions, with their send queues. */
-    final ConnectionLimiter<GossipSocket> sessions =
-            MemoryBudget.AUXILIARY.newLimiter(
-                    FileDescriptorLimit.share(1),
-                    MAX_CONNECTIONS_PER_ADDRESS,
-                    GossipSocket::closeQuietly);
+    final ConnectionLimiter<GossipSocket> sessions = MemoryBudget.AUXILIARY.newLimiter(
+            FileDescriptorLimit.share(1), MAX_CONNECTIONS_PER_ADDRESS, GossipSocket::closeQuietly);
 
     private final LogRateLimiter rejectionLogLimiter = new LogRateLimiter(Duration.ofSeconds(30));
 
@@ -70,8 +61,7 @@ public final class GossipSockets extends DefaultSocketFactory {
         this(keyring, probeResponder, HANDSHAKE_TIMEOUT);
     }
 
-    GossipSockets(
-            Keyring keyring, IdentityProbe.Responder probeResponder, Duration handshakeTimeout) {
+    GossipSockets(Keyring keyring, IdentityProbe.Responder probeResponder, Duration handshakeTimeout) {
         this.keyring = keyring;
         this.probeResponder = probeResponder;
         this.handshakeTimeout = handshakeTimeout;
@@ -93,8 +83,8 @@ public final class GossipSockets extends DefaultSocketFactory {
     }
 
     /**
-     * Attempts a handshake to check that the agent at an address accepts this node's encryption
-     * settings. Blocks until the agent responds or the attempt fails.
+     * Attempts a handshake to check that the agent at an address accepts this node's encryption settings. Blocks until
+     * the agent responds or the attempt fails.
      *
      * @param timeoutMillis the timeout for connecting and for each read
      * @throws HandshakeRejectedException if the agent rejects this node
@@ -119,28 +109,24 @@ public final class GossipSockets extends DefaultSocketFactory {
     private void closeConnectionsUsing(GossipKey key) {
         schedule(
                 KEY_REMOVAL_GRACE_PERIOD,
-                () ->
-                        encrypted.stream()
-                                .filter(socket -> socket.isEncryptedWith(key))
-                                .forEach(GossipSocket::closeQuietly));
+                () -> encrypted.stream()
+                        .filter(socket -> socket.isEncryptedWith(key))
+                        .forEach(GossipSocket::closeQuietly));
     }
 
     /**
-     * Logs a warning if the error means that this node or the peer rejected the handshake. Other
-     * I/O errors are not logged. The warnings are rate-limited for each combination of event and
-     * peer address.
+     * Logs a warning if the error means that this node or the peer rejected the handshake. Other I/O errors are not
+     * logged. The warnings are rate-limited for each combination of event and peer address.
      */
     void logRejection(String event, @Nullable InetAddress peer, IOException error) {
-        if (error instanceof HandshakeRejectedException
-                && rejectionLogLimiter.allows(event + peer)) {
+        if (error instanceof HandshakeRejectedException && rejectionLogLimiter.allows(event + peer)) {
             String address = peer == null ? "unknown" : peer.getHostAddress();
             log.warn("{}: address={} reason=\"{}\"", event, address, error.getMessage());
         }
     }
 
     static void schedule(Duration delay, Runnable task) {
-        CompletableFuture.delayedExecutor(
-                        delay.toMillis(), TimeUnit.MILLISECONDS, Thread::startVirtualThread)
+        CompletableFuture.delayedExecutor(delay.toMillis(), TimeUnit.MILLISECONDS, Thread::startVirtualThread)
                 .execute(task);
     }
 }

@@ -20,20 +20,17 @@ import registry.common.harness.DropList;
 import registry.common.identity.MembershipView.ProbeResult;
 
 /**
- * A request that checks whether a particular node is running at an address. It is sent to the
- * gossip port.
+ * A request that checks whether a particular node is running at an address. It is sent to the gossip port.
  *
- * <p>A probe does not change the member table of the sender or of the receiver. A server that was
- * restored from a production snapshot can therefore probe production nodes without joining their
- * cluster.
+ * <p>A probe does not change the member table of the sender or of the receiver. A server that was restored from a
+ * production snapshot can therefore probe production nodes without joining their cluster.
  *
- * <p>In a direct probe, the receiver compares the expected identity with its own. In an indirect
- * probe, the receiver probes the expected node on the sender's behalf and returns the result.
+ * <p>In a direct probe, the receiver compares the expected identity with its own. In an indirect probe, the receiver
+ * probes the expected node on the sender's behalf and returns the result.
  *
- * <p>If the sender encrypts gossip, it performs the gossip handshake before it sends the request.
- * The request consists of the magic bytes "RGID", the node ID, the datacenter, the cluster ID, the
- * token digest, and a flag that marks an indirect probe. The response consists of "RGID" and the
- * name of the {@link ProbeResult}.
+ * <p>If the sender encrypts gossip, it performs the gossip handshake before it sends the request. The request consists
+ * of the magic bytes "RGID", the node ID, the datacenter, the cluster ID, the token digest, and a flag that marks an
+ * indirect probe. The response consists of "RGID" and the name of the {@link ProbeResult}.
  */
 public final class IdentityProbe {
     private static final byte[] MAGIC = "RGID".getBytes(StandardCharsets.US_ASCII);
@@ -44,8 +41,8 @@ public final class IdentityProbe {
     /**
      * The identity of a node.
      *
-     * @param clusterId the cluster ID, or empty if the node does not know its cluster yet. An empty
-     *     ID matches any cluster.
+     * @param clusterId the cluster ID, or empty if the node does not know its cluster yet. An empty ID matches any
+     *     cluster.
      * @param tokenDigest the digest of the node token. An empty digest matches any token.
      */
     public record Identity(String nodeId, String datacenter, String clusterId, String tokenDigest) {
@@ -68,8 +65,8 @@ public final class IdentityProbe {
     /**
      * A probe request.
      *
-     * @param indirect true if the receiver must probe the expected node; false if the receiver must
-     *     compare {@code expected} with its own identity
+     * @param indirect true if the receiver must probe the expected node; false if the receiver must compare
+     *     {@code expected} with its own identity
      */
     public record Request(Identity expected, boolean indirect) {}
 
@@ -85,32 +82,23 @@ public final class IdentityProbe {
         return send(address, new Request(expected, false), keyring, TOTAL_TIMEOUT);
     }
 
-    /**
-     * Probes a member indirectly, through the member at {@code relay}. Blocks for six seconds at
-     * most.
-     */
-    public static ProbeResult sendIndirect(
-            InetSocketAddress relay, Identity expected, Keyring keyring) {
+    /** Probes a member indirectly, through the member at {@code relay}. Blocks for six seconds at most. */
+    public static ProbeResult sendIndirect(InetSocketAddress relay, Identity expected, Keyring keyring) {
         return send(relay, new Request(expected, true), keyring, INDIRECT_TIMEOUT);
     }
 
-    private static ProbeResult send(
-            InetSocketAddress address, Request request, Keyring keyring, Duration timeout) {
+    private static ProbeResult send(InetSocketAddress address, Request request, Keyring keyring, Duration timeout) {
         Identity expected = request.expected();
         try (var socket = DropList.newSocket()) {
             GossipSockets.schedule(timeout, () -> IOUtils.closeQuietly(socket));
             socket.connect(address, CONNECT_TIMEOUT_MILLIS);
-            Session session =
-                    keyring.sendsPlaintext()
-                            ? new Session(
-                                    socket.getInputStream(),
-                                    new BufferedOutputStream(socket.getOutputStream()),
-                                    null)
-                            : Handshake.dial(
-                                    Handshake.Context.GOSSIP,
-                                    List.of(keyring.primary()),
-                                    socket.getInputStream(),
-                                    socket.getOutputStream());
+            Session session = keyring.sendsPlaintext()
+                    ? new Session(socket.getInputStream(), new BufferedOutputStream(socket.getOutputStream()), null)
+                    : Handshake.dial(
+                            Handshake.Context.GOSSIP,
+                            List.of(keyring.primary()),
+                            socket.getInputStream(),
+                            socket.getOutputStream());
             var out = new DataOutputStream(session.out());
             out.write(MAGIC);
             out.writeUTF(expected.nodeId());
@@ -130,10 +118,7 @@ public final class IdentityProbe {
         }
     }
 
-    /**
-     * Reads a probe request. Returns null without consuming any input if the stream does not start
-     * with one.
-     */
+    /** Reads a probe request. Returns null without consuming any input if the stream does not start with one. */
     static @Nullable Request read(InputStream stream) throws IOException {
         stream.mark(MAGIC.length);
         if (!Arrays.equals(stream.readNBytes(MAGIC.length), MAGIC)) {
@@ -141,9 +126,7 @@ public final class IdentityProbe {
             return null;
         }
         var in = new DataInputStream(stream);
-        return new Request(
-                new Identity(in.readUTF(), in.readUTF(), in.readUTF(), in.readUTF()),
-                in.readBoolean());
+        return new Request(new Identity(in.readUTF(), in.readUTF(), in.readUTF(), in.readUTF()), in.readBoolean());
     }
 
     static void respond(Session session, ProbeResult result) throws IOException {

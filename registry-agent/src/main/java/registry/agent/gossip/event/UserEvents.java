@@ -9,8 +9,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
 
 /**
- * An in-memory buffer of the most recent user events, oldest first and without duplicates. This
- * class is thread-safe. Listeners are called without holding its lock.
+ * An in-memory buffer of the most recent user events, oldest first and without duplicates. This class is thread-safe.
+ * Listeners are called without holding its lock.
  */
 public final class UserEvents {
     /** The maximum number of events that are kept, as in Consul. */
@@ -26,16 +26,13 @@ public final class UserEvents {
     private long lamportTime = 1;
 
     /**
-     * Sets the filter for future events. Events that do not match are not stored. By default, all
-     * events are stored.
+     * Sets the filter for future events. Events that do not match are not stored. By default, all events are stored.
      */
     public void setFilter(Predicate<UserEvent> newFilter) {
         filter = newFilter;
     }
 
-    /**
-     * Increments the Lamport clock and returns a time greater than that of every event seen so far.
-     */
+    /** Increments the Lamport clock and returns a time greater than that of every event seen so far. */
     public synchronized long nextTime() {
         return ++lamportTime;
     }
@@ -62,10 +59,7 @@ public final class UserEvents {
         return new ArrayList<>(events);
     }
 
-    /**
-     * Registers a listener that is called after each stored event, and returns a callback that
-     * unregisters it.
-     */
+    /** Registers a listener that is called after each stored event, and returns a callback that unregisters it. */
     public Runnable watch(Runnable listener) {
         listeners.add(listener);
         return () -> listeners.remove(listener);

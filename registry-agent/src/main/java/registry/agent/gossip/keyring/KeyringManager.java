@@ -22,17 +22,17 @@ import registry.common.task.Clock;
 import registry.common.task.Loop;
 
 /**
- * The coordinator of cluster-wide keyring operations. It broadcasts a request, and each member
- * updates its local keyring and responds. Keys are sent only when gossip encryption is enforced in
- * both directions. Local changes are applied in the background, one at a time.
+ * The coordinator of cluster-wide keyring operations. It broadcasts a request, and each member updates its local
+ * keyring and responds. Keys are sent only when gossip encryption is enforced in both directions. Local changes are
+ * applied in the background, one at a time.
  */
 public final class KeyringManager implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(KeyringManager.class);
     private static final long OPERATION_TIMEOUT_MILLIS = 10_000;
 
     /**
-     * The maximum number of times that a request is sent. Retries are needed because removing a key
-     * closes the connections that use it, which can lose a request or response in transit.
+     * The maximum number of times that a request is sent. Retries are needed because removing a key closes the
+     * connections that use it, which can lose a request or response in transit.
      */
     private static final int MAX_ATTEMPTS = 4;
 
@@ -50,21 +50,18 @@ public final class KeyringManager implements AutoCloseable {
     }
 
     /**
-     * Runs an operation on all members and waits up to 10 seconds for their responses. If gossip
-     * encryption is not enforced, no request is sent and the report contains an error for every
-     * member.
+     * Runs an operation on all members and waits up to 10 seconds for their responses. If gossip encryption is not
+     * enforced, no request is sent and the report contains an error for every member.
      *
      * @param key the Base64-encoded key; empty for {@code LIST}
      * @param others the names of the members that are expected to respond, excluding this node
      * @param broadcaster the function that sends a request to those members
      */
-    public KeyringReport run(
-            KeyringOp op, String key, Set<String> others, Consumer<KeyringRequest> broadcaster) {
+    public KeyringReport run(KeyringOp op, String key, Set<String> others, Consumer<KeyringRequest> broadcaster) {
         var round = new Round(new ConcurrentHashMap<>(), new CountDownLatch(others.size() + 1));
         try {
             int attempts = keyring.isStrict() ? MAX_ATTEMPTS : 1;
-            long attemptTimeoutMillis =
-                    keyring.isStrict() ? OPERATION_TIMEOUT_MILLIS / MAX_ATTEMPTS : 0;
+            long attemptTimeoutMillis = keyring.isStrict() ? OPERATION_TIMEOUT_MILLIS / MAX_ATTEMPTS : 0;
             boolean allResponded = false;
             while (!allResponded && attempts-- > 0) {
                 var request = new KeyringRequest(UUID.randomUUID().toString(), op, key);
@@ -106,32 +103,22 @@ public final class KeyringManager implements AutoCloseable {
         return new KeyringReport(others.size() + 1, keys, primary, errors);
     }
 
-    /**
-     * Applies a request to the local keyring asynchronously, and returns a future that completes
-     * with the response.
-     */
+    /** Applies a request to the local keyring asynchronously, and returns a future that completes with the response. */
     public CompletableFuture<KeyringResponse> onRequest(KeyringRequest request) {
         return CompletableFuture.supplyAsync(() -> execute(request), writer);
     }
 
     private KeyringResponse execute(KeyringRequest request) {
-        Optional<String> error =
-                keyring.isStrict() ? apply(request) : Optional.of(unavailableReason());
+        Optional<String> error = keyring.isStrict() ? apply(request) : Optional.of(unavailableReason());
         if (request.op() != KeyringOp.LIST) {
             if (error.isEmpty()) {
                 log.info("updated gossip keyring: op={}", request.op());
             } else {
-                log.warn(
-                        "failed to update gossip keyring: op={} error=\"{}\"",
-                        request.op(),
-                        error.get());
+                log.warn("failed to update gossip keyring: op={} error=\"{}\"", request.op(), error.get());
             }
         }
         return new KeyringResponse(
-                request.round(),
-                node,
-                error.orElse(""),
-                keyring.isStrict() ? keyring.keys() : List.of());
+                request.round(), node, error.orElse(""), keyring.isStrict() ? keyring.keys() : List.of());
     }
 
     /** Applies a request to the local keyring, and returns the error if it fails. */
@@ -156,10 +143,7 @@ public final class KeyringManager implements AutoCloseable {
                 : "Keyring is empty (encryption not enabled)";
     }
 
-    /**
-     * Records a response from any member, including this node. Ignores responses to operations that
-     * have finished.
-     */
+    /** Records a response from any member, including this node. Ignores responses to operations that have finished. */
     public void onResponse(KeyringResponse response) {
         Round round = pendingRounds.get(response.round());
         if (round != null && round.responses().put(response.node(), response) == null) {

@@ -7,9 +7,8 @@ import registry.common.identity.MembershipView.Peer;
 import registry.common.identity.MembershipView.State;
 
 /**
- * A record in the {@link MemberTable}, with the values that are derived from it. The values are
- * computed once, because the table is scanned several times for each change. This class is
- * immutable.
+ * A record in the {@link MemberTable}, with the values that are derived from it. The values are computed once, because
+ * the table is scanned several times for each change. This class is immutable.
  */
 final class MemberEntry {
     private static final long HASH_FACTOR = 31;
@@ -43,8 +42,8 @@ final class MemberEntry {
     }
 
     /**
-     * Returns the digest of a table after this entry has been appended. The digest is a polynomial
-     * hash of the {@link #hashedValues} of all entries, and is part of the wire protocol.
+     * Returns the digest of a table after this entry has been appended. The digest is a polynomial hash of the
+     * {@link #hashedValues} of all entries, and is part of the wire protocol.
      */
     long appendTo(long digest) {
         return digestFactor * digest + digestTerm;
@@ -60,15 +59,14 @@ final class MemberEntry {
             return new long[] {process, member.incarnation(), member.version(), state};
         }
         // Hashing the content detects a forged record that has the same version as the real one.
-        long content =
-                Objects.hash(
-                        member.id(),
-                        member.address(),
-                        member.port(),
-                        member.server(),
-                        member.rpcPort(),
-                        member.tags(),
-                        member.metadata());
+        long content = Objects.hash(
+                member.id(),
+                member.address(),
+                member.port(),
+                member.server(),
+                member.rpcPort(),
+                member.tags(),
+                member.metadata());
         return new long[] {content, process, member.incarnation(), member.version(), state};
     }
 }

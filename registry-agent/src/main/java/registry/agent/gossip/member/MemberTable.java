@@ -22,11 +22,11 @@ import registry.common.identity.MembershipView.Peer;
 import registry.common.identity.MembershipView.State;
 
 /**
- * The in-memory table of all known members, by name. Failed and left members stay in the table
- * until they are reaped. This class is thread-safe.
+ * The in-memory table of all known members, by name. Failed and left members stay in the table until they are reaped.
+ * This class is thread-safe.
  *
- * <p>The tables of different nodes converge regardless of the order in which records arrive. {@link
- * #supersedes} decides which record wins, without reading the local clock.
+ * <p>The tables of different nodes converge regardless of the order in which records arrive. {@link #supersedes}
+ * decides which record wins, without reading the local clock.
  *
  * <p>The timeout for reaping a failed member also applies to the catalog. After that timeout,
  * {@link registry.server.members.SerfHealthReconciler} deregisters the member's node.
@@ -38,19 +38,19 @@ public final class MemberTable {
     static final int MAX_RECORD_BYTES = 16 << 10;
 
     /**
-     * The maximum size of all records as JSON, which is enough for about 5,000 typical members. The
-     * whole table always fits in one message.
+     * The maximum size of all records as JSON, which is enough for about 5,000 typical members. The whole table always
+     * fits in one message.
      */
     public static final int MAX_TABLE_BYTES = 3 << 20;
 
     /**
-     * The order in which departed members are evicted: left members before failed members, and the
-     * oldest first within each group.
+     * The order in which departed members are evicted: left members before failed members, and the oldest first within
+     * each group.
      */
-    private static final Comparator<MemberRecord> EVICTION_ORDER =
-            Comparator.comparing((MemberRecord member) -> member.state() == State.FAILED)
-                    .thenComparingLong(MemberRecord::since)
-                    .thenComparing(MemberRecord::name);
+    private static final Comparator<MemberRecord> EVICTION_ORDER = Comparator.comparing(
+                    (MemberRecord member) -> member.state() == State.FAILED)
+            .thenComparingLong(MemberRecord::since)
+            .thenComparing(MemberRecord::name);
 
     private final long failedTtlMillis;
     private final long leftTtlMillis;
@@ -59,8 +59,8 @@ public final class MemberTable {
     private final SortedMap<String, MemberEntry> members = new TreeMap<>();
 
     /**
-     * An index from process IDs, and from the node IDs of live members, to the keys of {@link
-     * #members}. A renamed node shares its node ID with the record of its previous name.
+     * An index from process IDs, and from the node IDs of live members, to the keys of {@link #members}. A renamed node
+     * shares its node ID with the record of its previous name.
      */
     @GuardedBy("this")
     private final Map<Object, String> keys = new HashMap<>();
@@ -134,9 +134,8 @@ public final class MemberTable {
     }
 
     /**
-     * Stores a record if it supersedes the stored record and fits in the table. A failed or left
-     * record is rejected if its TTL has expired. This prevents a reaped member from being added
-     * again by a node that still has its record.
+     * Stores a record if it supersedes the stored record and fits in the table. A failed or left record is rejected if
+     * its TTL has expired. This prevents a reaped member from being added again by a node that still has its record.
      *
      * @return whether the record was stored
      */
@@ -154,20 +153,18 @@ public final class MemberTable {
     }
 
     /**
-     * Evicts failed and left members until {@code update} fits in the table, and returns whether it
-     * fits. Live members are never evicted.
+     * Evicts failed and left members until {@code update} fits in the table, and returns whether it fits. Live members
+     * are never evicted.
      *
      * <p>If {@code update} is itself a failed or left record, only the members that precede it in
-     * {@code EVICTION_ORDER} are evicted. This rule makes nodes with full tables keep the same
-     * members, regardless of the order in which the records arrive.
+     * {@code EVICTION_ORDER} are evicted. This rule makes nodes with full tables keep the same members, regardless of
+     * the order in which the records arrive.
      */
     @GuardedBy("this")
     private boolean makeRoom(MemberRecord update, int bytes) {
         String key = key(update.name());
         while (bytes > bytesAt(key) && totalBytes - bytesAt(key) + bytes > MAX_TABLE_BYTES) {
-            if (departed.isEmpty()
-                    || (!update.isLive()
-                            && EVICTION_ORDER.compare(departed.first(), update) >= 0)) {
+            if (departed.isEmpty() || (!update.isLive() && EVICTION_ORDER.compare(departed.first(), update) >= 0)) {
                 return false;
             }
             log.debug(
@@ -181,10 +178,9 @@ public final class MemberTable {
     /**
      * Returns the live member that {@code update} would displace, if any.
      *
-     * <p>An update displaces a member if it has the member's name or node ID, but differs in a
-     * field that never changes while a process runs, such as the process ID or the address. An
-     * update does not displace the member if the update has a lower incarnation, or if it is a live
-     * record of the same node after a restart at the same address.
+     * <p>An update displaces a member if it has the member's name or node ID, but differs in a field that never changes
+     * while a process runs, such as the process ID or the address. An update does not displace the member if the update
+     * has a lower incarnation, or if it is a live record of the same node after a restart at the same address.
      */
     // The lambdas run inside this synchronized method, so they hold the lock.
     @SuppressWarnings("GuardedBy")
@@ -193,10 +189,9 @@ public final class MemberTable {
                 .filter(Objects::nonNull)
                 .flatMap(key -> Stream.ofNullable(recordAt(key)))
                 .filter(holder -> holder.isLive() && update.incarnation() >= holder.incarnation())
-                .filter(holder ->
-                        holder.process().equals(update.process())
-                                ? !holder.hasSameIdentity(update)
-                                : !(update.isLive() && holder.isSameNode(update)))
+                .filter(holder -> holder.process().equals(update.process())
+                        ? !holder.hasSameIdentity(update)
+                        : !(update.isLive() && holder.isSameNode(update)))
                 .findFirst();
     }
 
@@ -207,8 +202,8 @@ public final class MemberTable {
     }
 
     /**
-     * Returns the records in this table that another node needs. A record is needed if {@code
-     * remoteRecords} has no record of that member, or only an older one.
+     * Returns the records in this table that another node needs. A record is needed if {@code remoteRecords} has no
+     * record of that member, or only an older one.
      */
     public synchronized List<MemberRecord> newerThan(List<MemberRecord> remoteRecords) {
         Map<String, MemberRecord> known = new HashMap<>();
@@ -225,16 +220,14 @@ public final class MemberTable {
     }
 
     /**
-     * Returns whether {@code update} takes precedence over {@code known}. The first rule that
-     * applies decides:
+     * Returns whether {@code update} takes precedence over {@code known}. The first rule that applies decides:
      *
      * <ol>
      *   <li>The higher incarnation wins.
-     *   <li>LEFT wins over FAILED, because the member or an operator declared the departure.
-     *       Versions are ignored here, because some nodes may not have received the member's last
-     *       version.
-     *   <li>The higher version wins. Only the member itself increments the version, so only the
-     *       member can refute its failure.
+     *   <li>LEFT wins over FAILED, because the member or an operator declared the departure. Versions are ignored here,
+     *       because some nodes may not have received the member's last version.
+     *   <li>The higher version wins. Only the member itself increments the version, so only the member can refute its
+     *       failure.
      *   <li>The later state wins, in the order ALIVE, LEAVING, FAILED, LEFT, pruned.
      * </ol>
      */
@@ -263,10 +256,7 @@ public final class MemberTable {
         };
     }
 
-    /**
-     * Removes the failed and left members whose TTL has expired, and returns whether there were
-     * any.
-     */
+    /** Removes the failed and left members whose TTL has expired, and returns whether there were any. */
     public synchronized boolean reap(long now) {
         List<MemberRecord> expired =
                 departed.stream().filter(member -> isExpired(member, now)).toList();
@@ -286,8 +276,8 @@ public final class MemberTable {
     }
 
     /**
-     * Returns a hash of the member records, with which two nodes can cheaply check whether their
-     * tables are equal. Pruned members and members that are still starting are excluded.
+     * Returns a hash of the member records, with which two nodes can cheaply check whether their tables are equal.
+     * Pruned members and members that are still starting are excluded.
      */
     public synchronized long digest() {
         long digest = 0;
@@ -298,8 +288,8 @@ public final class MemberTable {
     }
 
     /**
-     * Returns a hash that changes when a member joins, restarts, changes its state or is reaped,
-     * but not when it only publishes new metadata.
+     * Returns a hash that changes when a member joins, restarts, changes its state or is reaped, but not when it only
+     * publishes new metadata.
      */
     public synchronized long membershipHash() {
         long hash = 0;
@@ -319,17 +309,14 @@ public final class MemberTable {
     }
 
     /**
-     * Returns the live members that have the same name or node ID as {@code record} but belong to a
-     * different agent process.
+     * Returns the live members that have the same name or node ID as {@code record} but belong to a different agent
+     * process.
      */
     public synchronized List<MemberRecord> findConflicts(MemberRecord record) {
         List<MemberRecord> conflicts = new ArrayList<>();
         for (String key : new String[] {key(record.name()), keys.get(record.id())}) {
             MemberRecord known = recordAt(key);
-            if (known != null
-                    && known.isLive()
-                    && known.conflictsWith(record)
-                    && !conflicts.contains(known)) {
+            if (known != null && known.isLive() && known.conflictsWith(record) && !conflicts.contains(known)) {
                 conflicts.add(known);
             }
         }
@@ -358,8 +345,8 @@ public final class MemberTable {
     }
 
     /**
-     * Returns all members that are not pruned. Pruned members remain in the table as tombstones, so
-     * that gossip cannot bring them back.
+     * Returns all members that are not pruned. Pruned members remain in the table as tombstones, so that gossip cannot
+     * bring them back.
      */
     public synchronized List<MemberRecord> visible() {
         return all().stream().filter(member -> !member.isPruned()).toList();

@@ -10,19 +10,17 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A UDP message of the failure detector. On the wire it consists of a magic number followed by the
- * record components in declaration order, 60 bytes in total with an IPv4 address.
+ * A UDP message of the failure detector. On the wire it consists of a magic number followed by the record components in
+ * declaration order, 60 bytes in total with an IPv4 address.
  *
- * @param source the process that the message originates from. A relayed ACK keeps the source of the
- *     original ACK.
- * @param receiver the process that the message is addressed to. All other processes ignore it, so a
- *     captured datagram cannot be replayed to another node or after a restart.
+ * @param source the process that the message originates from. A relayed ACK keeps the source of the original ACK.
+ * @param receiver the process that the message is addressed to. All other processes ignore it, so a captured datagram
+ *     cannot be replayed to another node or after a restart.
  * @param target the process being probed or reported
- * @param address in a PING_REQ or SUSPECT, the target's address. In the other kinds, the address of
- *     the node that started the exchange. An ACK is relayed to that node.
+ * @param address in a PING_REQ or SUSPECT, the target's address. In the other kinds, the address of the node that
+ *     started the exchange. An ACK is relayed to that node.
  */
-public record Datagram(
-        Kind kind, UUID source, UUID receiver, UUID target, InetSocketAddress address) {
+public record Datagram(Kind kind, UUID source, UUID receiver, UUID target, InetSocketAddress address) {
     public static final int MAX_BYTES = 80;
     private static final int MAGIC = 0x52474632;
 
@@ -34,8 +32,8 @@ public record Datagram(
         /** A request for an indirect probe, in which the receiver sends a PING to the target. */
         PING_REQ,
         /**
-         * A direct report to a server that the target is unresponsive. The report arrives sooner
-         * than a gossiped update.
+         * A direct report to a server that the target is unresponsive. The report arrives sooner than a gossiped
+         * update.
          */
         SUSPECT
     }
@@ -68,8 +66,7 @@ public record Datagram(
             var target = new UUID(in.getLong(), in.getLong());
             byte[] ip = new byte[Math.max(0, in.get())];
             in.get(ip);
-            var address =
-                    new InetSocketAddress(InetAddress.getByAddress(ip), in.getShort() & 0xffff);
+            var address = new InetSocketAddress(InetAddress.getByAddress(ip), in.getShort() & 0xffff);
             var datagram = new Datagram(kind, source, receiver, target, address);
             return in.hasRemaining() ? null : datagram;
         } catch (BufferUnderflowException | IndexOutOfBoundsException | UnknownHostException e) {

@@ -17,23 +17,21 @@ import registry.agent.gossip.protocol.GossipMessage.Envelope;
 import registry.common.util.LruMap;
 
 /**
- * The component that spreads membership updates (new versions of member records) and broadcasts
- * through the cluster. It uses three mechanisms:
+ * The component that spreads membership updates (new versions of member records) and broadcasts through the cluster. It
+ * uses three mechanisms:
  *
  * <ol>
  *   <li>A node sends changes to its own record to all of its {@link Neighbors}.
- *   <li>A node forwards each update or broadcast that it sees for the first time. Updates about
- *       other members are batched and sent to the node's successor in each ring.
- *   <li>A node periodically compares its member table with that of a random neighbor, to recover
- *       lost updates (anti-entropy).
+ *   <li>A node forwards each update or broadcast that it sees for the first time. Updates about other members are
+ *       batched and sent to the node's successor in each ring.
+ *   <li>A node periodically compares its member table with that of a random neighbor, to recover lost updates
+ *       (anti-entropy).
  * </ol>
  *
  * <p>All times are in milliseconds on the {@link LocalClock}. This class is not thread-safe.
  */
 class Dissemination {
-    /**
-     * The delay before a received update is forwarded, so that several updates share one message.
-     */
+    /** The delay before a received update is forwarded, so that several updates share one message. */
     private static final long BATCH_DELAY_MILLIS = 50;
 
     /** The minimum interval between batches of non-urgent updates, such as a burst of joins. */
@@ -42,17 +40,15 @@ class Dissemination {
     static final long COMPARE_INTERVAL_MILLIS = 2_000;
 
     /**
-     * The interval between table comparisons once the membership has been unchanged for {@link
-     * #IDLE_THRESHOLD_MILLIS}.
+     * The interval between table comparisons once the membership has been unchanged for {@link #IDLE_THRESHOLD_MILLIS}.
      */
     private static final long IDLE_COMPARE_INTERVAL_MILLIS = 10_000;
 
     private static final long IDLE_THRESHOLD_MILLIS = 30_000;
 
     /**
-     * The rate limit for sending the full member table. After this node sends records in a table
-     * comparison, it ignores new comparisons for this interval multiplied by the number of members.
-     * With 100 members, that is five seconds.
+     * The rate limit for sending the full member table. After this node sends records in a table comparison, it ignores
+     * new comparisons for this interval multiplied by the number of members. With 100 members, that is five seconds.
      */
     private static final long FULL_SYNC_INTERVAL_PER_MEMBER_MILLIS = 50;
 
@@ -91,10 +87,7 @@ class Dissemination {
         membershipChangedAt = clock.now();
     }
 
-    /**
-     * Returns the time at which {@link #flush} is due, or {@link ProbeTarget#NEVER} if no update is
-     * pending.
-     */
+    /** Returns the time at which {@link #flush} is due, or {@link ProbeTarget#NEVER} if no update is pending. */
     long nextFlushAt() {
         return nextFlushAt;
     }
@@ -102,21 +95,17 @@ class Dissemination {
     // Sending messages
 
     /**
-     * Sends a message to a member. The message carries the member's node ID, so any other node at
-     * that address ignores it. Does nothing if {@code to} is null.
+     * Sends a message to a member. The message carries the member's node ID, so any other node at that address ignores
+     * it. Does nothing if {@code to} is null.
      */
     void send(@Nullable MemberRecord to, GossipMessage message) {
         InetSocketAddress address = to == null ? null : to.socketAddress();
         if (to != null && address != null) {
-            node.emit(
-                    new ProtocolAction.SendMessage(List.of(address), message.to(List.of(to.id()))));
+            node.emit(new ProtocolAction.SendMessage(List.of(address), message.to(List.of(to.id()))));
         }
     }
 
-    /**
-     * Sends this node's own record and the given member records to {@code to}. Does nothing if
-     * {@code to} is null.
-     */
+    /** Sends this node's own record and the given member records to {@code to}. Does nothing if {@code to} is null. */
     void send(@Nullable MemberRecord to, List<MemberRecord> members) {
         send(to, GossipMessage.of(node.record(), clock.upMillis(), members));
     }
@@ -133,68 +122,55 @@ class Dissemination {
     /**
      * Sends a message to a seed.
      *
-     * @param wantsTable true to request the seed's full member table, or false to start a table
-     *     comparison by sending a digest
+     * @param wantsTable true to request the seed's full member table, or false to start a table comparison by sending a
+     *     digest
      */
     void contact(Seed seed, boolean wantsTable) {
         GossipMessage message = wantsTable ? hello() : comparison(0, List.of());
-        node.emit(
-                new ProtocolAction.SendMessage(
-                        List.of(seed.address()),
-                        seed.isJoinAddress()
-                                ? message.withEnvelope(new Envelope(List.of(), seed.addressText()))
-                                : message.to(List.of(seed.nodeId()))));
+        node.emit(new ProtocolAction.SendMessage(
+                List.of(seed.address()),
+                seed.isJoinAddress()
+                        ? message.withEnvelope(new Envelope(List.of(), seed.addressText()))
+                        : message.to(List.of(seed.nodeId()))));
     }
 
-    /**
-     * Responds to a join request with this node's record, so that the sender learns which node it
-     * has reached.
-     */
+    /** Responds to a join request with this node's record, so that the sender learns which node it has reached. */
     void respondToJoin(MemberRecord to, String joinAddress) {
         var response = GossipMessage.of(node.record(), clock.upMillis(), List.of());
-        node.emit(
-                new ProtocolAction.SendMessage(
-                        List.of(Objects.requireNonNull(to.socketAddress())),
-                        response.withEnvelope(new Envelope(List.of(to.id()), joinAddress))));
+        node.emit(new ProtocolAction.SendMessage(
+                List.of(Objects.requireNonNull(to.socketAddress())),
+                response.withEnvelope(new Envelope(List.of(to.id()), joinAddress))));
     }
 
     /**
-     * Sends a message to the neighbors. A message that includes its originator's record goes to all
-     * neighbors. Any other message goes only to the {@linkplain Neighbors#successors successors}.
-     * In a small cluster, every neighbor is a successor.
+     * Sends a message to the neighbors. A message that includes its originator's record goes to all neighbors. Any
+     * other message goes only to the {@linkplain Neighbors#successors successors}. In a small cluster, every neighbor
+     * is a successor.
      *
-     * @param from the process from which this node received the message, or null. The message is
-     *     not sent back to that process.
+     * @param from the process from which this node received the message, or null. The message is not sent back to that
+     *     process.
      */
     void sendToNeighbors(GossipMessage message, @Nullable UUID from) {
-        List<ProbeTarget> receivers =
-                detector.neighbors().stream()
-                        .filter(peer ->
-                                (peer.isSuccessor || message.self() != null)
-                                        && !peer.id.equals(from))
-                        .toList();
+        List<ProbeTarget> receivers = detector.neighbors().stream()
+                .filter(peer -> (peer.isSuccessor || message.self() != null) && !peer.id.equals(from))
+                .toList();
         if (!receivers.isEmpty()) {
-            node.emit(
-                    new ProtocolAction.SendMessage(
-                            receivers.stream().map(peer -> peer.address).toList(),
-                            message.to(receivers.stream().map(peer -> peer.nodeId).toList())));
+            node.emit(new ProtocolAction.SendMessage(
+                    receivers.stream().map(peer -> peer.address).toList(),
+                    message.to(receivers.stream().map(peer -> peer.nodeId).toList())));
         }
     }
 
     /**
-     * Reports an unresponsive process directly to all other live servers. A direct report reaches
-     * them faster than gossip.
+     * Reports an unresponsive process directly to all other live servers. A direct report reaches them faster than
+     * gossip.
      */
     void reportToServers(ProbeTarget suspect) {
         for (MemberRecord member : node.table.all()) {
             InetSocketAddress to = member.socketAddress();
-            if (member.server()
-                    && member.isLive()
-                    && !member.process().equals(node.id())
-                    && to != null) {
+            if (member.server() && member.isLive() && !member.process().equals(node.id()) && to != null) {
                 UUID server = member.process();
-                var datagram =
-                        new Datagram(Kind.SUSPECT, node.id(), server, suspect.id, suspect.address);
+                var datagram = new Datagram(Kind.SUSPECT, node.id(), server, suspect.id, suspect.address);
                 node.emit(new ProtocolAction.Send(datagram, to));
             }
         }
@@ -206,16 +182,13 @@ class Dissemination {
      * Queues an update for the next {@link #flush}.
      *
      * @param from the process that sent the update, or null if it originates from this node
-     * @param canWait whether the update may wait until the batch interval has passed since the last
-     *     flush. This is true only for an update that reports another member as alive and is not a
-     *     refutation.
+     * @param canWait whether the update may wait until the batch interval has passed since the last flush. This is true
+     *     only for an update that reports another member as alive and is not a refutation.
      */
     void enqueue(MemberRecord update, @Nullable UUID from, boolean canWait) {
         pendingUpdates.put(update.name(), update);
-        long earliest =
-                canWait ? Math.max(clock.now(), lastFlushAt + BATCH_INTERVAL_MILLIS) : clock.now();
-        nextFlushAt =
-                Math.min(nextFlushAt, from == null ? earliest : earliest + BATCH_DELAY_MILLIS);
+        long earliest = canWait ? Math.max(clock.now(), lastFlushAt + BATCH_INTERVAL_MILLIS) : clock.now();
+        nextFlushAt = Math.min(nextFlushAt, from == null ? earliest : earliest + BATCH_DELAY_MILLIS);
     }
 
     void flush() {
@@ -228,14 +201,13 @@ class Dissemination {
     }
 
     /**
-     * Forwards a broadcast to the neighbors and, if it came from another node, delivers it locally.
-     * Ignores duplicates and messages that are not broadcasts.
+     * Forwards a broadcast to the neighbors and, if it came from another node, delivers it locally. Ignores duplicates
+     * and messages that are not broadcasts.
      */
     void broadcast(UUID from, GossipMessage message) {
         String broadcastId = message.broadcastId();
         if (broadcastId == null
-                || seenBroadcasts.put(UUID.nameUUIDFromBytes(broadcastId.getBytes(UTF_8)), true)
-                        != null) {
+                || seenBroadcasts.put(UUID.nameUUIDFromBytes(broadcastId.getBytes(UTF_8)), true) != null) {
             return;
         }
         if (from.equals(node.id())) {
@@ -249,9 +221,9 @@ class Dissemination {
     // Table comparisons (anti-entropy)
 
     /**
-     * Compares this node's member table with that of a random neighbor if a comparison is due.
-     * Skips the comparison while members are joining or departing. Metadata changes do not defer
-     * it, because one member could then suspend all comparisons indefinitely.
+     * Compares this node's member table with that of a random neighbor if a comparison is due. Skips the comparison
+     * while members are joining or departing. Metadata changes do not defer it, because one member could then suspend
+     * all comparisons indefinitely.
      */
     void tick() {
         long now = clock.now();
@@ -265,11 +237,10 @@ class Dissemination {
             membershipChangedAt = now;
         }
         lastMembership = membership;
-        nextComparison =
-                now
-                        + (now - membershipChangedAt > IDLE_THRESHOLD_MILLIS
-                                ? IDLE_COMPARE_INTERVAL_MILLIS
-                                : COMPARE_INTERVAL_MILLIS);
+        nextComparison = now
+                + (now - membershipChangedAt > IDLE_THRESHOLD_MILLIS
+                        ? IDLE_COMPARE_INTERVAL_MILLIS
+                        : COMPARE_INTERVAL_MILLIS);
     }
 
     void compare(ProbeTarget with) {
@@ -292,12 +263,8 @@ class Dissemination {
     void onComparison(@Nullable MemberRecord from, Comparison remote, List<MemberRecord> members) {
         MemberTable table = node.table;
         boolean shouldDefer =
-                remote.hop() == 0
-                        && (table.membershipHash() != lastMembership
-                                || clock.now() < nextFullSyncAt);
-        if (table.digest() == remote.digest()
-                || remote.hop() >= Comparison.LAST_HOP
-                || shouldDefer) {
+                remote.hop() == 0 && (table.membershipHash() != lastMembership || clock.now() < nextFullSyncAt);
+        if (table.digest() == remote.digest() || remote.hop() >= Comparison.LAST_HOP || shouldDefer) {
             return;
         }
         List<MemberRecord> all = table.all();

@@ -7,12 +7,11 @@ import org.slf4j.event.Level;
 import registry.agent.gossip.member.MemberRecord;
 
 /**
- * The logger of name conflicts between two other agents. No member table lists the duplicate, so
- * its own warning never reaches the health summary.
+ * The logger of name conflicts between two other agents. No member table lists the duplicate, so its own warning never
+ * reaches the health summary.
  *
- * <p>A conflict is logged only when the member is heard from after its duplicate. Otherwise the
- * duplicate may be replacing a member whose failure has not been detected yet. This class is not
- * thread-safe.
+ * <p>A conflict is logged only when the member is heard from after its duplicate. Otherwise the duplicate may be
+ * replacing a member whose failure has not been detected yet. This class is not thread-safe.
  */
 final class DuplicateLogger {
     private static final long LOG_INTERVAL_MILLIS = 60_000;
@@ -32,8 +31,7 @@ final class DuplicateLogger {
     void onDuplicate(MemberRecord member, MemberRecord duplicate) {
         long now = node.clock.now();
         sightings.values().removeIf(sighting -> now - sighting.time >= LOG_INTERVAL_MILLIS);
-        sightings.putIfAbsent(
-                member.process(), new Sighting(duplicate, now, /* isLogged= */ false));
+        sightings.putIfAbsent(member.process(), new Sighting(duplicate, now, /* isLogged= */ false));
     }
 
     void onAlive(MemberRecord member) {
@@ -42,8 +40,7 @@ final class DuplicateLogger {
             return;
         }
         MemberRecord duplicate = sighting.duplicate;
-        sightings.put(
-                member.process(), new Sighting(duplicate, sighting.time, /* isLogged= */ true));
+        sightings.put(member.process(), new Sighting(duplicate, sighting.time, /* isLogged= */ true));
         node.log(
                 Level.WARN,
                 "node name conflict; two agents have the same name or node ID, so stop the old "

@@ -20,8 +20,8 @@ import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 
 /**
- * The failure detector, which monitors this node's {@link Neighbors} continuously and other
- * processes while they are suspected.
+ * The failure detector, which monitors this node's {@link Neighbors} continuously and other processes while they are
+ * suspected.
  *
  * <pre>
  *          2 s of silence, connection lost,
@@ -32,24 +32,22 @@ import registry.common.identity.MembershipView.State;
  * </pre>
  *
  * <ol>
- *   <li>Each node sends a UDP heartbeat to its neighbors every 800 ms. Any message from a process
- *       counts as a sign of life.
- *   <li>A suspect is probed every 200 ms with a UDP ping. Every 600 ms, this node also sends a TCP
- *       ping, in case UDP is blocked, and requests other members to ping the suspect (an indirect
- *       probe), in case only the direct path is broken. An indirect probe of a neighbor costs up to
- *       30 datagrams, so more frequent probes would add to the load that often causes the silence.
- *       A suspect that is not a neighbor is probed indirectly every 200 ms, through at most two
- *       members.
+ *   <li>Each node sends a UDP heartbeat to its neighbors every 800 ms. Any message from a process counts as a sign of
+ *       life.
+ *   <li>A suspect is probed every 200 ms with a UDP ping. Every 600 ms, this node also sends a TCP ping, in case UDP is
+ *       blocked, and requests other members to ping the suspect (an indirect probe), in case only the direct path is
+ *       broken. An indirect probe of a neighbor costs up to 30 datagrams, so more frequent probes would add to the load
+ *       that often causes the silence. A suspect that is not a neighbor is probed indirectly every 200 ms, through at
+ *       most two members.
  *   <li>A suspect fails after the {@linkplain FailureTimeouts#silenceTimeout silence timeout}.
  *   <li>If the suspect's host refuses connections, the agent may be restarting, so the longer
  *       {@linkplain FailureTimeouts#restartTimeout restart timeout} applies.
- *   <li>A refused connection means immediate failure in three cases: the member is leaving, another
- *       process uses its name, or this node has never heard from it and another member reported it
- *       as failed.
+ *   <li>A refused connection means immediate failure in three cases: the member is leaving, another process uses its
+ *       name, or this node has never heard from it and another member reported it as failed.
  * </ol>
  *
- * <p>{@link #tick} returns the failed processes, and {@link MembershipProtocol} updates their
- * records. All times are in milliseconds on the {@link LocalClock}. This class is not thread-safe.
+ * <p>{@link #tick} returns the failed processes, and {@link MembershipProtocol} updates their records. All times are in
+ * milliseconds on the {@link LocalClock}. This class is not thread-safe.
  */
 class FailureDetector {
     private static final Logger log = LoggerFactory.getLogger(FailureDetector.class);
@@ -61,15 +59,14 @@ class FailureDetector {
     private static final long PROBE_INTERVAL_MILLIS = 200;
 
     /**
-     * How long this node waits for a heartbeat or a refutation after another member reports a
-     * process as failed. This timeout applies if this node does not probe the process, or has never
-     * received a message from the process.
+     * How long this node waits for a heartbeat or a refutation after another member reports a process as failed. This
+     * timeout applies if this node does not probe the process, or has never received a message from the process.
      */
     static final long REPORTED_FAILURE_TIMEOUT_MILLIS = HEARTBEAT_INTERVAL_MILLIS + 100;
 
     /**
-     * The delay between losing the connection to a process and the first probe. An exiting process
-     * could still respond to an immediate probe and would then appear healthy.
+     * The delay between losing the connection to a process and the first probe. An exiting process could still respond
+     * to an immediate probe and would then appear healthy.
      */
     private static final long DISCONNECT_PROBE_DELAY_MILLIS = 60;
 
@@ -84,10 +81,7 @@ class FailureDetector {
     private long nextHeartbeat = Long.MIN_VALUE;
     private long wakeAt;
 
-    /**
-     * The process ID of the neighbor whose heartbeats are currently reported as missing, or null if
-     * there is none.
-     */
+    /** The process ID of the neighbor whose heartbeats are currently reported as missing, or null if there is none. */
     private @Nullable UUID reportedNeighbor;
 
     FailureDetector(LocalNode node, FailureTimeouts timeouts) {
@@ -106,18 +100,17 @@ class FailureDetector {
     // Monitored processes
 
     /**
-     * Replaces the set of neighbors. Stops monitoring all other processes, except for suspects that
-     * are still in the member table.
+     * Replaces the set of neighbors. Stops monitoring all other processes, except for suspects that are still in the
+     * member table.
      *
      * @return the processes that have just become neighbors
      */
     List<ProbeTarget> updateNeighbors(Neighbors neighbors) {
         peers.values().forEach(peer -> peer.isNeighbor = neighbors.all().containsKey(peer.id));
         peers.values()
-                .removeIf(peer ->
-                        !peer.isNeighbor
-                                && (!peer.isSuspect()
-                                        || node.table.findByProcess(peer.id).isEmpty()));
+                .removeIf(peer -> !peer.isNeighbor
+                        && (!peer.isSuspect()
+                                || node.table.findByProcess(peer.id).isEmpty()));
         List<ProbeTarget> added = new ArrayList<>();
         for (MemberRecord record : neighbors.all().values()) {
             ProbeTarget peer = getOrAddPeer(record);
@@ -134,8 +127,7 @@ class FailureDetector {
         InetSocketAddress address = record.socketAddress();
         return address == null
                 ? null
-                : peers.computeIfAbsent(
-                        record.process(), process -> new ProbeTarget(record, address, clock.now()));
+                : peers.computeIfAbsent(record.process(), process -> new ProbeTarget(record, address, clock.now()));
     }
 
     List<ProbeTarget> neighbors() {
@@ -148,9 +140,9 @@ class FailureDetector {
     }
 
     /**
-     * Starts probing a process that another member has reported as failed. A shorter timeout
-     * applies if this node has never received a message from the process. The shorter timeout is
-     * sufficient because the reporting member has already waited for the full failure timeout.
+     * Starts probing a process that another member has reported as failed. A shorter timeout applies if this node has
+     * never received a message from the process. The shorter timeout is sufficient because the reporting member has
+     * already waited for the full failure timeout.
      *
      * @return true if the process is a new suspect
      */
@@ -163,17 +155,14 @@ class FailureDetector {
         Suspicion suspicion = scheduleProbe(peer, 0);
         if (!peer.wasHeard) {
             suspicion.failsWhenRefused = true;
-            peer.aliveAt =
-                    Math.min(
-                            peer.aliveAt,
-                            clock.now() - silenceTimeoutMillis + REPORTED_FAILURE_TIMEOUT_MILLIS);
+            peer.aliveAt = Math.min(peer.aliveAt, clock.now() - silenceTimeoutMillis + REPORTED_FAILURE_TIMEOUT_MILLIS);
         }
         return isNew;
     }
 
     /**
-     * Starts probing a process because a second process is using its name or node ID. The existence
-     * of the second process does not prove that the first one has exited.
+     * Starts probing a process because a second process is using its name or node ID. The existence of the second
+     * process does not prove that the first one has exited.
      */
     void probeNameHolder(MemberRecord record) {
         ProbeTarget peer = getOrAddPeer(record);
@@ -184,8 +173,8 @@ class FailureDetector {
     }
 
     /**
-     * Stops probing a suspected process. Called when a newer member record for the process has been
-     * stored. Does nothing for a neighbor, which stays suspected until it sends a message itself.
+     * Stops probing a suspected process. Called when a newer member record for the process has been stored. Does
+     * nothing for a neighbor, which stays suspected until it sends a message itself.
      */
     void endSuspicion(UUID process) {
         peers.values().removeIf(peer -> !peer.isNeighbor && peer.id.equals(process));
@@ -236,29 +225,19 @@ class FailureDetector {
 
     /** Sends a heartbeat to each neighbor, regardless of when the next one is due. */
     void sendHeartbeats() {
-        neighbors()
-                .forEach(peer ->
-                        send(
-                                Kind.HEARTBEAT,
-                                node.id(),
-                                peer.id,
-                                peer.id,
-                                localAddress,
-                                peer.address));
+        neighbors().forEach(peer -> send(Kind.HEARTBEAT, node.id(), peer.id, peer.id, localAddress, peer.address));
     }
 
     /**
-     * Selects a neighbor whose heartbeats are missing, preferably a server. If the selection has
-     * changed, emits a {@code HeartbeatsMissing} action with that neighbor, or with null if no
-     * heartbeats are missing anymore.
+     * Selects a neighbor whose heartbeats are missing, preferably a server. If the selection has changed, emits a
+     * {@code HeartbeatsMissing} action with that neighbor, or with null if no heartbeats are missing anymore.
      */
     private void reportMissingHeartbeats() {
-        MemberRecord neighbor =
-                neighbors().stream()
-                        .filter(peer -> peer.heartbeats.areMissing())
-                        .flatMap(peer -> node.table.findByProcess(peer.id).stream())
-                        .max(Comparator.comparing(MemberRecord::server))
-                        .orElse(null);
+        MemberRecord neighbor = neighbors().stream()
+                .filter(peer -> peer.heartbeats.areMissing())
+                .flatMap(peer -> node.table.findByProcess(peer.id).stream())
+                .max(Comparator.comparing(MemberRecord::server))
+                .orElse(null);
         UUID process = neighbor == null ? null : neighbor.process();
         if (!Objects.equals(process, reportedNeighbor)) {
             reportedNeighbor = process;
@@ -267,13 +246,11 @@ class FailureDetector {
     }
 
     /**
-     * Counts a suspicion once the suspect is overdue. A lost connection alone is not counted,
-     * because healthy members also close connections.
+     * Counts a suspicion once the suspect is overdue. A lost connection alone is not counted, because healthy members
+     * also close connections.
      */
     private void countSuspicion(ProbeTarget peer, Suspicion suspicion) {
-        if (!suspicion.isCounted
-                && clock.now() - peer.aliveAt >= SUSPECT_TIMEOUT_MILLIS
-                && !isLeaving(peer)) {
+        if (!suspicion.isCounted && clock.now() - peer.aliveAt >= SUSPECT_TIMEOUT_MILLIS && !isLeaving(peer)) {
             suspicion.isCounted = true;
             node.count(GossipMetric.SUSPICION);
         }
@@ -305,27 +282,18 @@ class FailureDetector {
         // is probed indirectly in every round.
         if (round > 2 && (round % 3 == 0 || !peer.isNeighbor)) {
             for (MemberRecord prober : selectIndirectProbers(peer)) {
-                send(
-                        Kind.PING_REQ,
-                        node.id(),
-                        prober.process(),
-                        peer.id,
-                        peer.address,
-                        prober.socketAddress());
+                send(Kind.PING_REQ, node.id(), prober.process(), peer.id, peer.address, prober.socketAddress());
             }
         }
         if (round == 0 || round % 3 == 2) {
-            node.emit(
-                    new ProtocolAction.Ping(
-                            peer.address, true)); // TCP is tried too, because UDP may be blocked.
+            node.emit(new ProtocolAction.Ping(peer.address, true)); // TCP is tried too, because UDP may be blocked.
         }
     }
 
     /**
-     * Selects the members that will ping a suspect on behalf of this node. If this node is a
-     * neighbor of the suspect, selects the suspect's other neighbors, plus one random non-neighbor
-     * in case all other neighbors are down. Otherwise, selects at most two of the suspect's
-     * neighbors, because several nodes are already probing the suspect.
+     * Selects the members that will ping a suspect on behalf of this node. If this node is a neighbor of the suspect,
+     * selects the suspect's other neighbors, plus one random non-neighbor in case all other neighbors are down.
+     * Otherwise, selects at most two of the suspect's neighbors, because several nodes are already probing the suspect.
      */
     private List<MemberRecord> selectIndirectProbers(ProbeTarget peer) {
         List<MemberRecord> others = node.table.liveExcept(peer.id);
@@ -353,8 +321,8 @@ class FailureDetector {
     }
 
     /**
-     * Returns whether a connection to the peer was recently refused. A refused connection means
-     * that the peer's host is up but its agent is not running.
+     * Returns whether a connection to the peer was recently refused. A refused connection means that the peer's host is
+     * up but its agent is not running.
      */
     boolean isRefused(ProbeTarget peer) {
         return clock.now() - peer.refusedAt < SUSPECT_TIMEOUT_MILLIS;
@@ -363,11 +331,10 @@ class FailureDetector {
     // Incoming events
 
     /**
-     * Records that a message from a process has arrived, and stops suspecting the process. A
-     * message that arrives before {@link Suspicion#scheduledAt} does not clear the suspicion.
+     * Records that a message from a process has arrived, and stops suspecting the process. A message that arrives
+     * before {@link Suspicion#scheduledAt} does not clear the suspicion.
      *
-     * @return whether the process is a neighbor that has responded again after its connection was
-     *     lost
+     * @return whether the process is a neighbor that has responded again after its connection was lost
      */
     boolean onAlive(UUID process) {
         long now = clock.now();
@@ -431,9 +398,9 @@ class FailureDetector {
     }
 
     /**
-     * Records a refused connection, which shows that the host is up but no agent is listening. The
-     * agent may be restarting, so it is considered failed immediately only if it is leaving or
-     * {@link Suspicion#failsWhenRefused} is set.
+     * Records a refused connection, which shows that the host is up but no agent is listening. The agent may be
+     * restarting, so it is considered failed immediately only if it is leaving or {@link Suspicion#failsWhenRefused} is
+     * set.
      */
     void onRefused(InetSocketAddress address) {
         for (ProbeTarget peer : peers.values()) {
@@ -454,8 +421,8 @@ class FailureDetector {
     }
 
     /**
-     * Handles a datagram that is addressed to this process. Records heartbeats and ACKs, responds
-     * to pings, and relays the pings and ACKs of indirect probes.
+     * Handles a datagram that is addressed to this process. Records heartbeats and ACKs, responds to pings, and relays
+     * the pings and ACKs of indirect probes.
      */
     void onDatagram(Datagram datagram, InetSocketAddress from) {
         UUID source = datagram.source();
@@ -479,11 +446,10 @@ class FailureDetector {
                 if (node.table.findAt(address).isPresent()) {
                     // Prefer the requester's advertised address, because a host with several
                     // addresses may send from a different one.
-                    InetSocketAddress requester =
-                            node.table
-                                    .findByProcess(source)
-                                    .map(MemberRecord::socketAddress)
-                                    .orElse(from);
+                    InetSocketAddress requester = node.table
+                            .findByProcess(source)
+                            .map(MemberRecord::socketAddress)
+                            .orElse(from);
                     send(Kind.PING, node.id(), target, target, requester, address);
                 }
             }
@@ -499,9 +465,7 @@ class FailureDetector {
 
     /** Sends an ACK to the requester of an indirect probe, if the requester is a known member. */
     private void relayAck(UUID source, UUID target, InetSocketAddress address) {
-        node.table
-                .findAt(address)
-                .ifPresent(to -> send(Kind.ACK, source, to.process(), target, address, address));
+        node.table.findAt(address).ifPresent(to -> send(Kind.ACK, source, to.process(), target, address, address));
     }
 
     private void send(

@@ -13,9 +13,9 @@ import registry.api.json.Json;
 /**
  * A message between members, sent as JSON over TCP.
  *
- * <p>To request the receiver's full member table, a node sets {@code wantsTable} and puts its own
- * record in {@code self}. If {@code self} is missing from the request, the response contains only
- * the receiver's record instead of the table.
+ * <p>To request the receiver's full member table, a node sets {@code wantsTable} and puts its own record in
+ * {@code self}. If {@code self} is missing from the request, the response contains only the receiver's record instead
+ * of the table.
  *
  * @param self the record of the member that created the message, or null if the record is omitted
  * @param upMillis the uptime of that member's process, which is used to resolve name conflicts
@@ -42,21 +42,19 @@ public record GossipMessage(
     private static final int MAX_BROADCAST_BYTES = 8 << 10;
 
     /**
-     * The intended receivers of a message. A message for a known member carries that member's node
-     * ID, and any other node ignores the message. This is necessary because an address can be
-     * reassigned to a node of another cluster.
+     * The intended receivers of a message. A message for a known member carries that member's node ID, and any other
+     * node ignores the message. This is necessary because an address can be reassigned to a node of another cluster.
      *
      * @param to the node IDs of the receivers; empty in a request to a join address
-     * @param joinAddress in a join request and in its response, the address that the request was
-     *     sent to; empty in all other messages
+     * @param joinAddress in a join request and in its response, the address that the request was sent to; empty in all
+     *     other messages
      */
     record Envelope(List<String> to, String joinAddress) {}
 
     /**
-     * One step in the comparison of two member tables. The initiator sends its digest (hop 0). If
-     * the digests differ, the receiver responds with its full table (hop 1). The initiator then
-     * sends the records that the receiver lacks (hop 2). The receiver skips hop 1 if its own table
-     * is still changing or if its responses are rate-limited.
+     * One step in the comparison of two member tables. The initiator sends its digest (hop 0). If the digests differ,
+     * the receiver responds with its full table (hop 1). The initiator then sends the records that the receiver lacks
+     * (hop 2). The receiver skips hop 1 if its own table is still changing or if its responses are rate-limited.
      *
      * @param hop the number of the step, from 0 to 2
      * @param digest the digest of the sender's table
@@ -70,8 +68,7 @@ public record GossipMessage(
      *
      * @param members records of members other than the sender
      */
-    public static GossipMessage of(
-            @Nullable MemberRecord self, long upMillis, List<MemberRecord> members) {
+    public static GossipMessage of(@Nullable MemberRecord self, long upMillis, List<MemberRecord> members) {
         return create(m -> {
             m.self = self;
             m.upMillis = upMillis;
@@ -79,9 +76,7 @@ public record GossipMessage(
         });
     }
 
-    /**
-     * Creates a message that introduces the sender and requests the receiver's full member table.
-     */
+    /** Creates a message that introduces the sender and requests the receiver's full member table. */
     public static GossipMessage hello(MemberRecord self, long upMillis) {
         return create(m -> {
             m.self = self;
@@ -91,8 +86,8 @@ public record GossipMessage(
     }
 
     /**
-     * Returns a copy of this message with {@code self} and {@code upMillis} set to the given
-     * values. The copy has no envelope, so it is not addressed to particular nodes.
+     * Returns a copy of this message with {@code self} and {@code upMillis} set to the given values. The copy has no
+     * envelope, so it is not addressed to particular nodes.
      */
     public GossipMessage withOriginator(MemberRecord originator, long originatorUpMillis) {
         return with(m -> {
@@ -138,12 +133,12 @@ public record GossipMessage(
     }
 
     /**
-     * Returns the ID that is used to detect duplicates of this broadcast. Returns null if the
-     * message is not a broadcast, or is larger than any broadcast that the API creates.
+     * Returns the ID that is used to detect duplicates of this broadcast. Returns null if the message is not a
+     * broadcast, or is larger than any broadcast that the API creates.
      */
-    @Nullable String broadcastId() {
-        String id =
-                event != null ? event.id() : keyringRequest != null ? keyringRequest.round() : null;
+    @Nullable
+    String broadcastId() {
+        String id = event != null ? event.id() : keyringRequest != null ? keyringRequest.round() : null;
         return id == null || Json.write(withoutRecords()).length > MAX_BROADCAST_BYTES ? null : id;
     }
 
@@ -156,9 +151,9 @@ public record GossipMessage(
     }
 
     /**
-     * Returns the copy of this broadcast that is forwarded to other members. The copy keeps the
-     * user event or keyring message. It also keeps the record and uptime of the member that created
-     * the broadcast. Everything else is dropped.
+     * Returns the copy of this broadcast that is forwarded to other members. The copy keeps the user event or keyring
+     * message. It also keeps the record and uptime of the member that created the broadcast. Everything else is
+     * dropped.
      */
     GossipMessage forForwarding() {
         return self == null ? withoutRecords() : withoutRecords().withOriginator(self, upMillis);
@@ -178,15 +173,27 @@ public record GossipMessage(
 
     /** The mutable fields of a message that is being built. */
     private static final class Builder {
-        @Nullable MemberRecord self;
+        @Nullable
+        MemberRecord self;
+
         long upMillis;
         List<MemberRecord> members = List.of();
         boolean wantsTable;
-        @Nullable UserEvent event;
-        @Nullable KeyringRequest keyringRequest;
-        @Nullable KeyringResponse keyringResponse;
-        @Nullable Comparison comparison;
-        @Nullable Envelope envelope;
+
+        @Nullable
+        UserEvent event;
+
+        @Nullable
+        KeyringRequest keyringRequest;
+
+        @Nullable
+        KeyringResponse keyringResponse;
+
+        @Nullable
+        Comparison comparison;
+
+        @Nullable
+        Envelope envelope;
 
         private Builder() {}
 
@@ -204,15 +211,7 @@ public record GossipMessage(
 
         private GossipMessage build() {
             return new GossipMessage(
-                    self,
-                    upMillis,
-                    members,
-                    wantsTable,
-                    event,
-                    keyringRequest,
-                    keyringResponse,
-                    comparison,
-                    envelope);
+                    self, upMillis, members, wantsTable, event, keyringRequest, keyringResponse, comparison, envelope);
         }
     }
 }

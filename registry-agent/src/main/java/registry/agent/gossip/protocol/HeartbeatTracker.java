@@ -1,18 +1,16 @@
 package registry.agent.gossip.protocol;
 
 /**
- * The detection of blocked UDP for one neighbor. Its heartbeats are <i>missing</i> if they do not
- * arrive although it keeps responding to pings. A stateful firewall may let responses through while
- * it drops heartbeats, so only heartbeats prove that UDP works. All times are in milliseconds on
- * the {@link LocalClock}.
+ * The detection of blocked UDP for one neighbor. Its heartbeats are <i>missing</i> if they do not arrive although it
+ * keeps responding to pings. A stateful firewall may let responses through while it drops heartbeats, so only
+ * heartbeats prove that UDP works. All times are in milliseconds on the {@link LocalClock}.
  */
 final class HeartbeatTracker {
     private static final long OVERDUE_TIMEOUT_MILLIS = 10_000;
 
     /**
-     * How long the neighbor must respond to pings while its heartbeats are overdue. The delay
-     * prevents a false report at the end of a pause or a partition, when a ping response can arrive
-     * just before the next heartbeat.
+     * How long the neighbor must respond to pings while its heartbeats are overdue. The delay prevents a false report
+     * at the end of a pause or a partition, when a ping response can arrive just before the next heartbeat.
      */
     private static final long REPORT_DELAY_MILLIS = 5_000;
 

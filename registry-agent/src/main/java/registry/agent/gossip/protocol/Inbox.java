@@ -9,28 +9,27 @@ import org.slf4j.event.Level;
 /**
  * The events that wait for {@link MembershipProtocol}, and the order in which it handles them.
  *
- * <p>A backlog must not cause a false failure, because failure reports and refutations would make
- * the backlog longer. Signs of life therefore overtake the backlog, and timeouts wait for it:
+ * <p>A backlog must not cause a false failure, because failure reports and refutations would make the backlog longer.
+ * Signs of life therefore overtake the backlog, and timeouts wait for it:
  *
  * <ul>
- *   <li>Datagrams go before TCP messages, which are much more expensive to handle, and heartbeats
- *       are sent even while the next tick is waiting.
- *   <li>A tick waits for the events that arrived before it was due. Otherwise, their senders would
- *       be considered silent.
+ *   <li>Datagrams go before TCP messages, which are much more expensive to handle, and heartbeats are sent even while
+ *       the next tick is waiting.
+ *   <li>A tick waits for the events that arrived before it was due. Otherwise, their senders would be considered
+ *       silent.
  * </ul>
  *
- * <p>All times are monotonic and in milliseconds. Any thread may call {@link #add}. The other
- * methods belong to the thread that runs the protocol.
+ * <p>All times are monotonic and in milliseconds. Any thread may call {@link #add}. The other methods belong to the
+ * thread that runs the protocol.
  */
 public final class Inbox {
     /**
-     * The maximum number of datagrams that overtake one event, so that a flood of datagrams cannot
-     * delay the event indefinitely.
+     * The maximum number of datagrams that overtake one event, so that a flood of datagrams cannot delay the event
+     * indefinitely.
      */
     private static final int MAX_OVERTAKING_DATAGRAMS = 32;
 
-    private static final long MAX_HEARTBEAT_GAP_MILLIS =
-            FailureDetector.HEARTBEAT_INTERVAL_MILLIS + 200;
+    private static final long MAX_HEARTBEAT_GAP_MILLIS = FailureDetector.HEARTBEAT_INTERVAL_MILLIS + 200;
 
     /** The place of a tick in the queue. The tick gets its time when it is handled. */
     private static final ProtocolEvent QUEUED_TICK = new ProtocolEvent.Tick(0);
@@ -54,13 +53,11 @@ public final class Inbox {
      * @param onRemoval called when the event leaves the queue
      */
     public void add(long now, ProtocolEvent event, Runnable onRemoval) {
-        (event instanceof ProtocolEvent.Packet ? datagrams : events)
-                .add(new Entry(now, event, onRemoval));
+        (event instanceof ProtocolEvent.Packet ? datagrams : events).add(new Entry(now, event, onRemoval));
     }
 
     /**
-     * Runs the protocol's first tick and returns the actions to execute. Must be called before
-     * {@link #processNext}.
+     * Runs the protocol's first tick and returns the actions to execute. Must be called before {@link #processNext}.
      */
     public List<ProtocolAction> start(long now, long wallMillis) {
         lastHeartbeatAt = now;
@@ -124,7 +121,6 @@ public final class Inbox {
     }
 
     private static boolean isHeartbeat(ProtocolAction action) {
-        return action instanceof ProtocolAction.Send send
-                && send.datagram().kind() == Datagram.Kind.HEARTBEAT;
+        return action instanceof ProtocolAction.Send send && send.datagram().kind() == Datagram.Kind.HEARTBEAT;
     }
 }

@@ -11,26 +11,23 @@ import registry.agent.gossip.member.MemberRecord;
 import registry.common.identity.MembershipView.State;
 
 /**
- * The part of {@link MembershipProtocol} that decides when to contact the seeds. It keeps doing so
- * after the node has joined, because a seed may be on the other side of a partition.
+ * The part of {@link MembershipProtocol} that decides when to contact the seeds. It keeps doing so after the node has
+ * joined, because a seed may be on the other side of a partition.
  *
  * <ol>
- *   <li>Each seed has a backoff, which starts at one second and doubles with every attempt. Seeds
- *       that are already known are skipped.
- *   <li>Each round contacts one join address and one remembered member that are due. With more than
- *       ten join addresses, it contacts a tenth of them if they are new or if this node knows no
- *       server. All are thus tried within three seconds, before a server stops listening for other
- *       clusters.
- *   <li>A request is pending until the seed responds or the connection fails. A pending request is
- *       probably in the queue of a busy node, so it is repeated cheaply: a short {@code
- *       retry_interval} does not limit the backoff, and the member table is not requested again.
- *   <li>The backoff is at most eight seconds while this node is isolated, so that it finds
- *       replacement servers quickly.
+ *   <li>Each seed has a backoff, which starts at one second and doubles with every attempt. Seeds that are already
+ *       known are skipped.
+ *   <li>Each round contacts one join address and one remembered member that are due. With more than ten join addresses,
+ *       it contacts a tenth of them if they are new or if this node knows no server. All are thus tried within three
+ *       seconds, before a server stops listening for other clusters.
+ *   <li>A request is pending until the seed responds or the connection fails. A pending request is probably in the
+ *       queue of a busy node, so it is repeated cheaply: a short {@code retry_interval} does not limit the backoff, and
+ *       the member table is not requested again.
+ *   <li>The backoff is at most eight seconds while this node is isolated, so that it finds replacement servers quickly.
  * </ol>
  *
- * <p>The list of seeds is refreshed with the same backoff, because host names may resolve to new
- * addresses. All times are in milliseconds on the {@link LocalClock}. This class is not
- * thread-safe.
+ * <p>The list of seeds is refreshed with the same backoff, because host names may resolve to new addresses. All times
+ * are in milliseconds on the {@link LocalClock}. This class is not thread-safe.
  */
 final class Joiner {
     /** Short, because agents often start together and the first attempt then fails. */
@@ -46,9 +43,9 @@ final class Joiner {
     private static final long LONG_AGO = Long.MIN_VALUE / 2;
 
     /** The second key keeps untried seeds in front after {@link #onStarted}. */
-    private static final Comparator<Backoff> LONGEST_WAITING_FIRST =
-            Comparator.<Backoff>comparingLong(backoff -> backoff.lastAttemptAt)
-                    .thenComparingLong(backoff -> backoff.millis);
+    private static final Comparator<Backoff> LONGEST_WAITING_FIRST = Comparator.<Backoff>comparingLong(
+                    backoff -> backoff.lastAttemptAt)
+            .thenComparingLong(backoff -> backoff.millis);
 
     private final LocalNode node;
     private final LocalClock clock;
@@ -80,8 +77,7 @@ final class Joiner {
         }
 
         long dueAt(boolean isIsolated) {
-            return lastAttemptAt
-                    + (isIsolated ? Math.min(millis, MAX_ISOLATED_BACKOFF_MILLIS) : millis);
+            return lastAttemptAt + (isIsolated ? Math.min(millis, MAX_ISOLATED_BACKOFF_MILLIS) : millis);
         }
     }
 
@@ -110,8 +106,8 @@ final class Joiner {
     }
 
     /**
-     * Makes all seeds due once this node has started. Nodes that were starting at the same time
-     * have not stored each other's records.
+     * Makes all seeds due once this node has started. Nodes that were starting at the same time have not stored each
+     * other's records.
      */
     void onStarted() {
         lookup.lastAttemptAt = LONG_AGO;
@@ -151,9 +147,7 @@ final class Joiner {
 
     /** Contacts the seeds that an operator has named, regardless of their backoff. */
     void joinNow(List<Seed> requested) {
-        requested.stream()
-                .filter(seed -> !isKnown(seed))
-                .forEach(seed -> dissemination.contact(seed, isAlone()));
+        requested.stream().filter(seed -> !isKnown(seed)).forEach(seed -> dissemination.contact(seed, isAlone()));
     }
 
     void tick() {
@@ -189,14 +183,12 @@ final class Joiner {
 
     private void contact(Predicate<Seed> filter, long maxRequests, boolean isIsolated) {
         long now = clock.now();
-        List<Map.Entry<Seed, Backoff>> due =
-                seeds.entrySet().stream()
-                        .filter(entry -> filter.test(entry.getKey()))
-                        .filter(entry -> now >= entry.getValue().dueAt(isIsolated))
-                        .sorted(Map.Entry.comparingByValue(LONGEST_WAITING_FIRST))
-                        .toList();
-        boolean knowsServer =
-                node.table.liveExcept(node.id()).stream().anyMatch(MemberRecord::server);
+        List<Map.Entry<Seed, Backoff>> due = seeds.entrySet().stream()
+                .filter(entry -> filter.test(entry.getKey()))
+                .filter(entry -> now >= entry.getValue().dueAt(isIsolated))
+                .sorted(Map.Entry.comparingByValue(LONGEST_WAITING_FIRST))
+                .toList();
+        boolean knowsServer = node.table.liveExcept(node.id()).stream().anyMatch(MemberRecord::server);
         int requests = 0;
         for (Map.Entry<Seed, Backoff> entry : due) {
             Backoff backoff = entry.getValue();
@@ -221,16 +213,14 @@ final class Joiner {
     }
 
     /**
-     * Returns whether a seed is a live member, or a failed member that {@link MembershipProtocol}
-     * and the other nodes already try to reconnect to.
+     * Returns whether a seed is a live member, or a failed member that {@link MembershipProtocol} and the other nodes
+     * already try to reconnect to.
      */
     private boolean isKnown(Seed seed) {
         MemberRecord member = node.table.findAt(seed.address()).orElse(null);
         return member != null
                 && (member.isLive()
-                        || (member.state() == State.FAILED
-                                && member.id().equals(seed.nodeId())
-                                && !isAlone()));
+                        || (member.state() == State.FAILED && member.id().equals(seed.nodeId()) && !isAlone()));
     }
 
     private boolean isAlone() {

@@ -1,14 +1,13 @@
 package registry.agent.gossip.protocol;
 
 /**
- * The protocol's clock, in milliseconds. The clock stops while this process is stalled, for example
- * on an overloaded host. A local stall therefore does not make other members appear to have timed
- * out.
+ * The protocol's clock, in milliseconds. The clock stops while this process is stalled, for example on an overloaded
+ * host. A local stall therefore does not make other members appear to have timed out.
  */
 class LocalClock {
     /**
-     * The stall threshold. If a protocol step starts late by more than this time, this process is
-     * considered to have stalled.
+     * The stall threshold. If a protocol step starts late by more than this time, this process is considered to have
+     * stalled.
      */
     private static final long STALL_THRESHOLD_MILLIS = 20;
 
@@ -23,9 +22,9 @@ class LocalClock {
     }
 
     /**
-     * Advances the clock at the start of a protocol step. If the step starts more than 20 ms after
-     * {@code due}, this process is considered to have stalled. The clock then advances only to
-     * {@code due}, so the stall does not count toward any timeout.
+     * Advances the clock at the start of a protocol step. If the step starts more than 20 ms after {@code due}, this
+     * process is considered to have stalled. The clock then advances only to {@code due}, so the stall does not count
+     * toward any timeout.
      *
      * @param time the current monotonic time
      * @param due the time at which the step should have started, on this clock

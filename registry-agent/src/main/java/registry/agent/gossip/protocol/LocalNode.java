@@ -16,10 +16,9 @@ import registry.agent.gossip.member.MemberTable;
 import registry.common.identity.MembershipView.State;
 
 /**
- * The state that the components of {@link MembershipProtocol} share: this node's record, the clock,
- * the member table, and the pending actions. Each new version of this node's record supersedes all
- * earlier ones. A new version therefore also overrides any state, such as FAILED, that other
- * members have assigned to this node.
+ * The state that the components of {@link MembershipProtocol} share: this node's record, the clock, the member table,
+ * and the pending actions. Each new version of this node's record supersedes all earlier ones. A new version therefore
+ * also overrides any state, such as FAILED, that other members have assigned to this node.
  */
 final class LocalNode {
     final LocalClock clock;
@@ -80,10 +79,7 @@ final class LocalNode {
 
     // The local record
 
-    /**
-     * Increments the version of the local record and returns the record, which the caller must
-     * announce.
-     */
+    /** Increments the version of the local record and returns the record, which the caller must announce. */
     MemberRecord nextVersion() {
         change(record.metadata(), record.incarnation(), record.version() + 1);
         record = record.withState(record.state(), clock.wall());
@@ -111,22 +107,19 @@ final class LocalNode {
         change(new TreeMap<>(metadata), record.incarnation(), record.version());
     }
 
-    /**
-     * Returns whether this process is alive and the update wrongly reports it as failed or left.
-     */
+    /** Returns whether this process is alive and the update wrongly reports it as failed or left. */
     boolean isReportedDead(MemberRecord update) {
         return record.state() == State.ALIVE && update.process().equals(id()) && !update.isLive();
     }
 
     /**
-     * Prepares to refute a received record about this node, raising the local incarnation if
-     * necessary. Does nothing if this node is leaving or if the received record is outdated.
+     * Prepares to refute a received record about this node, raising the local incarnation if necessary. Does nothing if
+     * this node is leaving or if the received record is outdated.
      *
-     * <p>A record is about this node if it has this node's process ID, name or node ID. Such a
-     * record may be a failure report, a forgery, or the record of another process. To override a
-     * failure report, this node only has to announce a new version of its record. To override a
-     * forgery or another process's record, this node must also raise its incarnation above the
-     * received one.
+     * <p>A record is about this node if it has this node's process ID, name or node ID. Such a record may be a failure
+     * report, a forgery, or the record of another process. To override a failure report, this node only has to announce
+     * a new version of its record. To override a forgery or another process's record, this node must also raise its
+     * incarnation above the received one.
      *
      * @return whether this node must announce a new version of its record
      */

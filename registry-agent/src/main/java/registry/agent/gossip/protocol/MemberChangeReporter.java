@@ -6,18 +6,16 @@ import registry.agent.gossip.member.MemberRecord;
 import registry.common.identity.MembershipView.State;
 
 /**
- * The source of the log lines and counters for members that join, fail, leave or return. The
- * counters follow {@code handleNodeJoin} and {@code handleNodeLeave} in Serf, Consul's gossip
- * library. This class is not thread-safe.
+ * The source of the log lines and counters for members that join, fail, leave or return. The counters follow
+ * {@code handleNodeJoin} and {@code handleNodeLeave} in Serf, Consul's gossip library. This class is not thread-safe.
  */
 final class MemberChangeReporter {
     /** Serf's {@code FlapTimeout}: a failed member that returns sooner has flapped. */
     private static final long FLAP_TIMEOUT_MILLIS = 60_000;
 
     /**
-     * The time from the first record of another member during which new members are not logged.
-     * They belong to the initial member list, which can arrive in several messages and long after
-     * startup.
+     * The time from the first record of another member during which new members are not logged. They belong to the
+     * initial member list, which can arrive in several messages and long after startup.
      */
     private static final long INITIAL_LIST_WINDOW_MILLIS = 2_000;
 
@@ -75,8 +73,7 @@ final class MemberChangeReporter {
 
     private void onReturn(MemberRecord previous, MemberRecord member) {
         node.count(GossipMetric.MEMBER_JOINED);
-        if (previous.state() == State.FAILED
-                && node.clock.wall() - previous.since() < FLAP_TIMEOUT_MILLIS) {
+        if (previous.state() == State.FAILED && node.clock.wall() - previous.since() < FLAP_TIMEOUT_MILLIS) {
             node.count(GossipMetric.MEMBER_FLAPPED);
         }
         boolean isSameProcess = previous.process().equals(member.process());
@@ -85,12 +82,6 @@ final class MemberChangeReporter {
     }
 
     private void log(Level level, String event, MemberRecord member) {
-        node.log(
-                level,
-                "%s: node=%s address=%s:%d",
-                event,
-                member.name(),
-                member.address(),
-                member.port());
+        node.log(level, "%s: node=%s address=%s:%d", event, member.name(), member.address(), member.port());
     }
 }

@@ -18,8 +18,8 @@ import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 
 /**
- * A SWIM-style membership protocol, which maintains this node's view of the cluster. {@link
- * FailureDetector} finds unresponsive processes, and {@link Dissemination} spreads the changes.
+ * A SWIM-style membership protocol, which maintains this node's view of the cluster. {@link FailureDetector} finds
+ * unresponsive processes, and {@link Dissemination} spreads the changes.
  *
  * <pre>
  * STARTING --started--&gt; ALIVE --leave--&gt; LEAVING --exited--&gt; LEFT
@@ -30,35 +30,33 @@ import registry.common.identity.MembershipView.State;
  * </pre>
  *
  * <ol>
- *   <li><b>Join.</b> The node contacts its seeds ({@link Joiner}), obtains the member table, and
- *       checks that its own name is not taken. Other members do not store its record until the node
- *       has handled {@link ProtocolEvent.Started}. An agent that fails during startup therefore
- *       does not reset the failure timer of its previous process.
- *   <li><b>Detect.</b> A node whose failure detector times out on a member marks it as failed and
- *       gossips the update. The member's neighbors also notify the servers directly.
- *   <li><b>Suspect.</b> A node that receives such an update does not apply it yet. Servers and the
- *       member's neighbors probe the member themselves. Other nodes forward the update, wait
- *       briefly for a refutation, and ping the member once if none arrives. Suspicion is local and
- *       is not a state in the member record.
- *   <li><b>Refute.</b> A member that learns that it was reported as failed announces a newer
- *       version of its record, which overrides the report everywhere.
+ *   <li><b>Join.</b> The node contacts its seeds ({@link Joiner}), obtains the member table, and checks that its own
+ *       name is not taken. Other members do not store its record until the node has handled
+ *       {@link ProtocolEvent.Started}. An agent that fails during startup therefore does not reset the failure timer of
+ *       its previous process.
+ *   <li><b>Detect.</b> A node whose failure detector times out on a member marks it as failed and gossips the update.
+ *       The member's neighbors also notify the servers directly.
+ *   <li><b>Suspect.</b> A node that receives such an update does not apply it yet. Servers and the member's neighbors
+ *       probe the member themselves. Other nodes forward the update, wait briefly for a refutation, and ping the member
+ *       once if none arrives. Suspicion is local and is not a state in the member record.
+ *   <li><b>Refute.</b> A member that learns that it was reported as failed announces a newer version of its record,
+ *       which overrides the report everywhere.
  *   <li><b>Confirm.</b> Without a refutation, the member becomes FAILED, or LEFT if it was leaving.
- *   <li><b>Reconnect and reap.</b> Failed members are contacted periodically, so that a partition
- *       heals. Failed and left members are removed from the table when their TTL expires.
+ *   <li><b>Reconnect and reap.</b> Failed members are contacted periodically, so that a partition heals. Failed and
+ *       left members are removed from the table when their TTL expires.
  * </ol>
  *
- * <p>{@link #step} takes an event and returns the resulting actions. It uses no threads, sockets or
- * system clock, so tests can simulate a cluster deterministically. {@link Inbox} decides the order
- * of the events. This class is not thread-safe.
+ * <p>{@link #step} takes an event and returns the resulting actions. It uses no threads, sockets or system clock, so
+ * tests can simulate a cluster deterministically. {@link Inbox} decides the order of the events. This class is not
+ * thread-safe.
  */
 public class MembershipProtocol {
     private static final Logger log = LoggerFactory.getLogger(MembershipProtocol.class);
     private static final long MAINTENANCE_INTERVAL_MILLIS = 1_000;
 
     /**
-     * The interval between attempts to contact another process that has this node's name or node
-     * ID. Once the cluster has accepted this node, {@link #ACCEPTED_CLAIM_INTERVAL_MILLIS} applies
-     * instead.
+     * The interval between attempts to contact another process that has this node's name or node ID. Once the cluster
+     * has accepted this node, {@link #ACCEPTED_CLAIM_INTERVAL_MILLIS} applies instead.
      */
     private static final long CLAIM_INTERVAL_MILLIS = 500;
 
@@ -99,8 +97,8 @@ public class MembershipProtocol {
     private @Nullable UUID yieldedTo;
 
     /**
-     * Whether this node is waiting for a server to acknowledge its startup announcement. The node
-     * does not wait if it knew no live server at startup.
+     * Whether this node is waiting for a server to acknowledge its startup announcement. The node does not wait if it
+     * knew no live server at startup.
      */
     private boolean awaitsServerAck;
 
@@ -113,8 +111,8 @@ public class MembershipProtocol {
     private List<MemberRecord> failed = List.of();
 
     /**
-     * The processes that were asked since the last tick to refute their failure. They are not asked
-     * again before the next tick, because their responses may be in this node's backlog.
+     * The processes that were asked since the last tick to refute their failure. They are not asked again before the
+     * next tick, because their responses may be in this node's backlog.
      */
     private final Set<UUID> notifiedSinceTick = new HashSet<>();
 
@@ -148,8 +146,7 @@ public class MembershipProtocol {
     }
 
     /**
-     * Processes one event and returns the actions to execute. The first event must be a {@link
-     * ProtocolEvent.Tick}.
+     * Processes one event and returns the actions to execute. The first event must be a {@link ProtocolEvent.Tick}.
      *
      * @param time the monotonic time in milliseconds
      */
@@ -186,16 +183,14 @@ public class MembershipProtocol {
                 joiner.onDisconnected(lost.address());
             }
             case ProtocolEvent.ConnectFailed failure -> onConnectFailed(failure);
-            case ProtocolEvent.Broadcast broadcast ->
-                    dissemination.broadcast(node.id(), broadcast.message());
+            case ProtocolEvent.Broadcast broadcast -> dissemination.broadcast(node.id(), broadcast.message());
             case ProtocolEvent.Publish metadata -> {
                 node.publish(metadata.metadata());
                 announce();
             }
             case ProtocolEvent.Leave leave -> leave();
             case ProtocolEvent.Fail request ->
-                    table.find(request.name())
-                            .ifPresent(member -> confirm(member.process(), false));
+                table.find(request.name()).ifPresent(member -> confirm(member.process(), false));
             case ProtocolEvent.ForceLeave request -> forceLeave(request.name(), request.prune());
         }
         displacements.takeUnrefuted().forEach(update -> apply(update, null, true));
@@ -207,8 +202,11 @@ public class MembershipProtocol {
             // this node immediately.
             detector.updateNeighbors(Neighbors.of(node.id(), node.isStarting() ? List.of() : all))
                     .forEach(dissemination::compare);
-            failed = all.stream().filter(member -> member.state() == State.FAILED).toList();
-            liveCount = Math.max(1, (int) all.stream().filter(MemberRecord::isLive).count());
+            failed = all.stream()
+                    .filter(member -> member.state() == State.FAILED)
+                    .toList();
+            liveCount =
+                    Math.max(1, (int) all.stream().filter(MemberRecord::isLive).count());
             node.emit(new ProtocolAction.Changed());
         }
         if (clock.now() >= dissemination.nextFlushAt()) {
@@ -261,9 +259,7 @@ public class MembershipProtocol {
         changed |= table.reap(clock.wall());
     }
 
-    /**
-     * Returns the monotonic time by which the next {@link ProtocolEvent.Tick} must be delivered.
-     */
+    /** Returns the monotonic time by which the next {@link ProtocolEvent.Tick} must be delivered. */
     long wakeAt() {
         return Math.min(clock.toMonotonic(nextDeadline()), nameCheckedAt());
     }
@@ -295,11 +291,9 @@ public class MembershipProtocol {
     private void onJoinDeadline() {
         joinDeadline = ProbeTarget.NEVER;
         if (!nameConflict.hasMetOthers()) {
-            node.emit(
-                    new ProtocolAction.GiveUp(
-                            "max join retry exhausted: could not join any retry_join address; "
-                                    + "check the addresses, datacenter and encrypt settings, or "
-                                    + "increase retry_max"));
+            node.emit(new ProtocolAction.GiveUp("max join retry exhausted: could not join any retry_join address; "
+                    + "check the addresses, datacenter and encrypt settings, or "
+                    + "increase retry_max"));
         }
     }
 
@@ -311,8 +305,8 @@ public class MembershipProtocol {
     }
 
     /**
-     * Announces this node. The servers are notified directly, because they need this node's record
-     * to authorize its requests.
+     * Announces this node. The servers are notified directly, because they need this node's record to authorize its
+     * requests.
      */
     private void onStarted() {
         log.debug("local member state changed: from={} to={}", node.record().state(), State.ALIVE);
@@ -333,12 +327,11 @@ public class MembershipProtocol {
     }
 
     /**
-     * Tries to reconnect to a random failed member by sending the member its own FAILED record. If
-     * the member is running and was only partitioned, it refutes the record.
+     * Tries to reconnect to a random failed member by sending the member its own FAILED record. If the member is
+     * running and was only partitioned, it refutes the record.
      *
-     * <p>Every node calls this method once a second, but sends the record only with probability
-     * {@code failed members / live members}. The cluster as a whole therefore contacts each failed
-     * member at most about once a second.
+     * <p>Every node calls this method once a second, but sends the record only with probability {@code failed members /
+     * live members}. The cluster as a whole therefore contacts each failed member at most about once a second.
      */
     private void reconnect() {
         if (!failed.isEmpty() && node.random.nextInt(liveCount) < failed.size()) {
@@ -355,12 +348,11 @@ public class MembershipProtocol {
     }
 
     /**
-     * Announces that this node is leaving, and then pings each neighbor and server over TCP. TCP
-     * preserves order, so a response shows that the announcement has arrived.
+     * Announces that this node is leaving, and then pings each neighbor and server over TCP. TCP preserves order, so a
+     * response shows that the announcement has arrived.
      */
     private void leave() {
-        log.debug(
-                "local member state changed: from={} to={}", node.record().state(), State.LEAVING);
+        log.debug("local member state changed: from={} to={}", node.record().state(), State.LEAVING);
         node.markLeaving();
         announce();
         dissemination.flush();
@@ -369,13 +361,9 @@ public class MembershipProtocol {
             node.emit(new ProtocolAction.Ping(peer.address, true));
         }
         for (MemberRecord member : table.liveExcept(node.id())) {
-            if (member.server()
-                    && member.state() == State.ALIVE
-                    && pendingLeaveAcks.add(member.process())) {
+            if (member.server() && member.state() == State.ALIVE && pendingLeaveAcks.add(member.process())) {
                 dissemination.send(member, List.of());
-                node.emit(
-                        new ProtocolAction.Ping(
-                                Objects.requireNonNull(member.socketAddress()), true));
+                node.emit(new ProtocolAction.Ping(Objects.requireNonNull(member.socketAddress()), true));
             }
         }
         if (pendingLeaveAcks.isEmpty()) {
@@ -410,8 +398,8 @@ public class MembershipProtocol {
     }
 
     /**
-     * Returns whether a datagram is addressed to this process. A datagram that is addressed to
-     * another process may be a replay.
+     * Returns whether a datagram is addressed to this process. A datagram that is addressed to another process may be a
+     * replay.
      */
     private boolean isForThisProcess(Datagram datagram) {
         return datagram.receiver().equals(node.id());
@@ -426,7 +414,8 @@ public class MembershipProtocol {
             return;
         }
         detector.onAck(from);
-        if (awaitsServerAck && table.findByProcess(from).filter(MemberRecord::server).isPresent()) {
+        if (awaitsServerAck
+                && table.findByProcess(from).filter(MemberRecord::server).isPresent()) {
             awaitsServerAck = false;
             nameConflict.accept();
             node.emit(new ProtocolAction.Announced());
@@ -449,9 +438,9 @@ public class MembershipProtocol {
     }
 
     /**
-     * Handles evidence that an agent process is alive, and clears any suspicion of that process. If
-     * the member table lists the process as failed or left, this node sends the process its member
-     * record, so that the process can refute that state.
+     * Handles evidence that an agent process is alive, and clears any suspicion of that process. If the member table
+     * lists the process as failed or left, this node sends the process its member record, so that the process can
+     * refute that state.
      */
     private void onAlive(UUID process) {
         MemberRecord member = table.findByProcess(process).orElse(null);
@@ -481,8 +470,8 @@ public class MembershipProtocol {
     }
 
     /**
-     * Handles a TCP message. One message can combine a join request, a broadcast, records of other
-     * members, the sender's own record and a table comparison.
+     * Handles a TCP message. One message can combine a join request, a broadcast, records of other members, the
+     * sender's own record and a table comparison.
      */
     private void onMessage(UUID from, GossipMessage message) {
         MemberRecord self = message.self();
@@ -504,20 +493,16 @@ public class MembershipProtocol {
         }
         MemberRecord sender =
                 senderRecord != null ? senderRecord : table.findByProcess(from).orElse(null);
-        List<MemberRecord> members =
-                message.members().stream()
-                        .filter(member -> member.state() != State.STARTING && isUsable(member))
-                        .toList();
+        List<MemberRecord> members = message.members().stream()
+                .filter(member -> member.state() != State.STARTING && isUsable(member))
+                .toList();
         dissemination.broadcast(from, message);
         if (message.keyringResponse() != null) {
-            node.emit(
-                    new ProtocolAction.Deliver(
-                            GossipMessage.keyringResponse(message.keyringResponse())));
+            node.emit(new ProtocolAction.Deliver(GossipMessage.keyringResponse(message.keyringResponse())));
         }
         MemberRecord before = node.record();
         members.forEach(member -> onUpdate(member, from));
-        boolean hasRefuted =
-                !node.record().equals(before) || members.stream().anyMatch(node::isReportedDead);
+        boolean hasRefuted = !node.record().equals(before) || members.stream().anyMatch(node::isReportedDead);
         List<MemberRecord> refutations = refutations(members);
         if (hasRefuted || !refutations.isEmpty()) {
             // Correct the sender directly, before its failure reports take effect.
@@ -561,11 +546,11 @@ public class MembershipProtocol {
     }
 
     /**
-     * Handles the sender's own record in a received message. Stores the record unless the sender is
-     * still starting. If the sender requested the full member table, sends the table.
+     * Handles the sender's own record in a received message. Stores the record unless the sender is still starting. If
+     * the sender requested the full member table, sends the table.
      *
-     * <p>Both steps are skipped if another live process has the sender's name or node ID. A
-     * sender's own earlier process, from before a restart, does not count as a conflict.
+     * <p>Both steps are skipped if another live process has the sender's name or node ID. A sender's own earlier
+     * process, from before a restart, does not count as a conflict.
      */
     private void onSenderRecord(MemberRecord record, long upMillis, boolean wantsTable) {
         if (record.conflictsWith(node.record())) {
@@ -598,8 +583,7 @@ public class MembershipProtocol {
         onUpdate(record, record.process());
         MemberRecord stored = table.find(record.name()).orElse(record);
         if (isNewProcess && isServer() && stored.equals(record)) {
-            node.emit(
-                    new ProtocolAction.Ping(Objects.requireNonNull(record.socketAddress()), false));
+            node.emit(new ProtocolAction.Ping(Objects.requireNonNull(record.socketAddress()), false));
         } else if (isContradiction(stored, record)) {
             dissemination.send(record, GossipMessage.of(null, 0, List.of(stored)));
         }
@@ -633,31 +617,28 @@ public class MembershipProtocol {
     }
 
     /**
-     * Marks the member with the given process ID as failed. If the member had announced that it was
-     * leaving, marks it as left instead.
+     * Marks the member with the given process ID as failed. If the member had announced that it was leaving, marks it
+     * as left instead.
      *
-     * @param isRefused whether the process is known to have exited while its host is still up, for
-     *     example because the host refused a connection
+     * @param isRefused whether the process is known to have exited while its host is still up, for example because the
+     *     host refused a connection
      */
     private void confirm(UUID process, boolean isRefused) {
-        table.findByProcess(process)
-                .filter(MemberRecord::isLive)
-                .ifPresent(member -> {
-                    boolean hasLeft = member.state() == State.LEAVING;
-                    State state = hasLeft ? State.LEFT : State.FAILED;
-                    MemberRecord departed = member.withState(state, clock.wall());
-                    apply(isRefused ? departed.markExited() : departed, null, true);
-                });
+        table.findByProcess(process).filter(MemberRecord::isLive).ifPresent(member -> {
+            boolean hasLeft = member.state() == State.LEAVING;
+            State state = hasLeft ? State.LEFT : State.FAILED;
+            MemberRecord departed = member.withState(state, clock.wall());
+            apply(isRefused ? departed.markExited() : departed, null, true);
+        });
     }
 
     /**
-     * Handles a member record that was received through gossip. A report that a live member has
-     * failed or left is not applied immediately. Instead, the member becomes a suspect and has time
-     * to refute the report.
+     * Handles a member record that was received through gossip. A report that a live member has failed or left is not
+     * applied immediately. Instead, the member becomes a suspect and has time to refute the report.
      *
-     * <p>Only servers and the suspect's neighbors probe the suspect repeatedly, because a busy
-     * member could not respond to that many probes from hundreds of nodes. All other nodes wait for
-     * a refutation and ping the suspect only once; see {@link Suspicions}.
+     * <p>Only servers and the suspect's neighbors probe the suspect repeatedly, because a busy member could not respond
+     * to that many probes from hundreds of nodes. All other nodes wait for a refutation and ping the suspect only once;
+     * see {@link Suspicions}.
      */
     private void onUpdate(MemberRecord update, UUID from) {
         if (update.process().equals(node.id()) || update.conflictsWith(node.record())) {
@@ -698,8 +679,8 @@ public class MembershipProtocol {
     }
 
     /**
-     * Returns whether a live member with the record's node ID has a higher incarnation. The table compares only
-     * records with the same name, so it would store a copy that runs under another name beside its original.
+     * Returns whether a live member with the record's node ID has a higher incarnation. The table compares only records
+     * with the same name, so it would store a copy that runs under another name beside its original.
      */
     private boolean isRefutedByIdHolder(MemberRecord record) {
         return table.findConflicts(record).stream().anyMatch(holder -> holder.incarnation() > record.incarnation());
@@ -710,9 +691,8 @@ public class MembershipProtocol {
     }
 
     /**
-     * Returns the stored records that refute outdated reports in {@code records}. A report that a
-     * member is not live is outdated if this node has a newer record in which the member is live.
-     * This node's own record is never returned.
+     * Returns the stored records that refute outdated reports in {@code records}. A report that a member is not live is
+     * outdated if this node has a newer record in which the member is live. This node's own record is never returned.
      */
     private List<MemberRecord> refutations(List<MemberRecord> records) {
         return records.stream()
@@ -723,8 +703,8 @@ public class MembershipProtocol {
     }
 
     /**
-     * Starts probing a member that was reported as failed. If the member was not already a suspect,
-     * this method also sends the report to the member so that the member can refute it.
+     * Starts probing a member that was reported as failed. If the member was not already a suspect, this method also
+     * sends the report to the member so that the member can refute it.
      */
     private void suspect(MemberRecord member, MemberRecord failure) {
         if (detector.suspect(member)) {
@@ -739,8 +719,7 @@ public class MembershipProtocol {
     /**
      * Merges a record into the member table, unless it is outdated.
      *
-     * @param from the process that sent the record, or null if this node created the record or has
-     *     delayed applying it
+     * @param from the process that sent the record, or null if this node created the record or has delayed applying it
      * @param shouldGossip whether to forward the record to the neighbors
      */
     private void apply(MemberRecord update, @Nullable UUID from, boolean shouldGossip) {
@@ -783,14 +762,12 @@ public class MembershipProtocol {
     // Name conflicts
 
     /**
-     * Handles a gossiped record of this process, or of another process with this node's name or ID.
-     * Refutes the record if necessary. If the record describes a live process at another address,
-     * also contacts that process to resolve the name conflict.
+     * Handles a gossiped record of this process, or of another process with this node's name or ID. Refutes the record
+     * if necessary. If the record describes a live process at another address, also contacts that process to resolve
+     * the name conflict.
      */
     private void onUpdateOfSelf(MemberRecord update) {
-        if (update.process().equals(node.id())
-                || isPreviousLocalProcess(update)
-                || !update.isLive()) {
+        if (update.process().equals(node.id()) || isPreviousLocalProcess(update) || !update.isLive()) {
             nameConflict.onNameReportedFree();
             if (node.prepareRefutation(update)) {
                 // The flapping alert relies on this counter not rising after a restart.
@@ -828,9 +805,9 @@ public class MembershipProtocol {
     }
 
     /**
-     * Handles a direct message from another process that has this node's name or ID. The process
-     * with {@linkplain NameConflictResolver#hasPrecedence precedence} keeps the name. A message
-     * from this node's own address is ignored, because its sender is this node's previous process.
+     * Handles a direct message from another process that has this node's name or ID. The process with
+     * {@linkplain NameConflictResolver#hasPrecedence precedence} keeps the name. A message from this node's own address
+     * is ignored, because its sender is this node's previous process.
      */
     private void onNameConflict(MemberRecord record, long upMillis) {
         if (isPreviousLocalProcess(record)) {
@@ -851,9 +828,7 @@ public class MembershipProtocol {
         if (!keepsRunningDespite(record) && nameConflict.onClaim(time())) {
             node.emit(new ProtocolAction.GiveUp(record.nameConflictMessage()));
         } else if (nameConflict.isAccepted() || keepsRunningDespite(record)) {
-            String line =
-                    "node name conflict; this agent keeps running but is not visible to "
-                            + "other members: ";
+            String line = "node name conflict; this agent keeps running but is not visible to " + "other members: ";
             node.emit(new ProtocolAction.Log(Level.ERROR, line + record.nameConflictMessage()));
             if (nextClaim == ProbeTarget.NEVER) {
                 // Once per claim, let the servers log the conflict even if none is a neighbor.
@@ -875,17 +850,14 @@ public class MembershipProtocol {
     }
 
     private void scheduleClaim(MemberRecord holder) {
-        long interval =
-                nameConflict.isAccepted() || keepsRunningDespite(holder)
-                        ? ACCEPTED_CLAIM_INTERVAL_MILLIS
-                        : CLAIM_INTERVAL_MILLIS;
+        long interval = nameConflict.isAccepted() || keepsRunningDespite(holder)
+                ? ACCEPTED_CLAIM_INTERVAL_MILLIS
+                : CLAIM_INTERVAL_MILLIS;
         conflictingMember = holder;
         nextClaim = Math.min(nextClaim, clock.now() + interval);
     }
 
-    /**
-     * Contacts the process that has this node's name or ID, to check whether it is still running.
-     */
+    /** Contacts the process that has this node's name or ID, to check whether it is still running. */
     private void claimName() {
         nextClaim = ProbeTarget.NEVER;
         if (conflictingMember != null) {

@@ -13,15 +13,14 @@ import java.util.UUID;
 import registry.agent.gossip.member.MemberRecord;
 
 /**
- * The members that a process monitors and gossips with. In a small cluster, all members are
- * neighbors. In a larger cluster, the members are arranged in three rings, each in a different
- * pseudorandom order, and a member's neighbors are its predecessor and successor in each ring. The
- * order depends only on the process IDs, so nodes with the same member table compute the same rings
- * without coordination.
+ * The members that a process monitors and gossips with. In a small cluster, all members are neighbors. In a larger
+ * cluster, the members are arranged in three rings, each in a different pseudorandom order, and a member's neighbors
+ * are its predecessor and successor in each ring. The order depends only on the process IDs, so nodes with the same
+ * member table compute the same rings without coordination.
  *
  * @param all the neighbors by process ID
- * @param successors the neighbors to which updates are forwarded: the next member in each ring, or
- *     all neighbors in a small cluster
+ * @param successors the neighbors to which updates are forwarded: the next member in each ring, or all neighbors in a
+ *     small cluster
  */
 record Neighbors(Map<UUID, MemberRecord> all, Set<UUID> successors) {
     /** The largest cluster size at which all members monitor each other. */
@@ -50,11 +49,8 @@ record Neighbors(Map<UUID, MemberRecord> all, Set<UUID> successors) {
         for (int ring = 1; ring <= RINGS; ring++) {
             int ringNumber = ring;
             long origin = position(process, ring);
-            Comparator<MemberRecord> byDistance =
-                    (one, other) ->
-                            Long.compareUnsigned(
-                                    position(one.process(), ringNumber) - origin,
-                                    position(other.process(), ringNumber) - origin);
+            Comparator<MemberRecord> byDistance = (one, other) -> Long.compareUnsigned(
+                    position(one.process(), ringNumber) - origin, position(other.process(), ringNumber) - origin);
             MemberRecord before = Collections.max(others, byDistance);
             MemberRecord after = Collections.min(others, byDistance);
             chosen.put(before.process(), before);
@@ -64,10 +60,7 @@ record Neighbors(Map<UUID, MemberRecord> all, Set<UUID> successors) {
         return new Neighbors(chosen, successors);
     }
 
-    /**
-     * Returns the position of a process in a ring, using the MurmurHash3 finalizer as the hash
-     * function.
-     */
+    /** Returns the position of a process in a ring, using the MurmurHash3 finalizer as the hash function. */
     private static long position(UUID process, int ring) {
         long mixed = process.getLeastSignificantBits() + ring * process.getMostSignificantBits();
         mixed = (mixed ^ mixed >>> 33) * 0xff51afd7ed558ccdL;

@@ -6,8 +6,8 @@ import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.member.MemberRecord;
 
 /**
- * The state that {@link FailureDetector} keeps for one monitored process. All times are in
- * milliseconds on this node's {@link LocalClock}.
+ * The state that {@link FailureDetector} keeps for one monitored process. All times are in milliseconds on this node's
+ * {@link LocalClock}.
  */
 final class ProbeTarget {
     static final long NEVER = Long.MAX_VALUE;
@@ -19,8 +19,8 @@ final class ProbeTarget {
     final HeartbeatTracker heartbeats;
 
     /**
-     * Whether the process is a neighbor. Neighbors are monitored continuously; other processes are
-     * monitored only until they respond.
+     * Whether the process is a neighbor. Neighbors are monitored continuously; other processes are monitored only until
+     * they respond.
      */
     boolean isNeighbor;
 
@@ -28,9 +28,9 @@ final class ProbeTarget {
     boolean isSuccessor;
 
     /**
-     * The arrival time of the last message from the process. Before the first message, this is the
-     * time when monitoring began. {@link FailureDetector#suspect} may move the initial value back,
-     * so that a process that has never sent a message is declared failed sooner.
+     * The arrival time of the last message from the process. Before the first message, this is the time when monitoring
+     * began. {@link FailureDetector#suspect} may move the initial value back, so that a process that has never sent a
+     * message is declared failed sooner.
      */
     long aliveAt;
 
@@ -43,7 +43,8 @@ final class ProbeTarget {
     long nextWarningAt = Long.MIN_VALUE;
 
     /** The current suspicion, or null if the process is a healthy neighbor. */
-    @Nullable Suspicion suspicion;
+    @Nullable
+    Suspicion suspicion;
 
     ProbeTarget(MemberRecord record, InetSocketAddress address, long now) {
         this.id = record.process();
@@ -72,9 +73,9 @@ final class ProbeTarget {
     /** The state of a suspect, which {@link FailureDetector#onAlive} discards. */
     static final class Suspicion {
         /**
-         * The time from which a lost connection, a failure report or a name conflict requires
-         * probes, or {@link #NEVER} if the process has only been silent. A lost connection also
-         * sets this time if a silent process is already being probed.
+         * The time from which a lost connection, a failure report or a name conflict requires probes, or {@link #NEVER}
+         * if the process has only been silent. A lost connection also sets this time if a silent process is already
+         * being probed.
          */
         long scheduledAt = NEVER;
 
@@ -84,8 +85,8 @@ final class ProbeTarget {
         int probeRound;
 
         /**
-         * Whether a refused connection marks the process as failed immediately. If false, the
-         * process is given time to restart, unless it is leaving.
+         * Whether a refused connection marks the process as failed immediately. If false, the process is given time to
+         * restart, unless it is leaving.
          */
         boolean failsWhenRefused;
 

@@ -14,8 +14,7 @@ public sealed interface ProtocolAction {
     record Send(Datagram datagram, InetSocketAddress to) implements ProtocolAction {}
 
     /** A request to send a message over TCP. */
-    record SendMessage(List<InetSocketAddress> to, GossipMessage message)
-            implements ProtocolAction {}
+    record SendMessage(List<InetSocketAddress> to, GossipMessage message) implements ProtocolAction {}
 
     /**
      * A request to send either a TCP ping or a ping response.
@@ -25,8 +24,8 @@ public sealed interface ProtocolAction {
     record Ping(InetSocketAddress to, boolean wantsAck) implements ProtocolAction {}
 
     /**
-     * A request to close the connection to a failed process. While that connection stays open, the
-     * transport rejects connections from a new process at the same address.
+     * A request to close the connection to a failed process. While that connection stays open, the transport rejects
+     * connections from a new process at the same address.
      */
     record Disconnect(InetSocketAddress from) implements ProtocolAction {}
 
@@ -37,29 +36,26 @@ public sealed interface ProtocolAction {
     record NameChecked() implements ForAgent {}
 
     /**
-     * A notification that startup waits until the member with this node's name or ID responds or
-     * fails. It is repeated with each report of the conflict.
+     * A notification that startup waits until the member with this node's name or ID responds or fails. It is repeated
+     * with each report of the conflict.
      */
     record AwaitsNameHolder(MemberRecord holder) implements ForAgent {}
 
     /** A received user event, keyring request or keyring response. */
     record Deliver(GossipMessage message) implements ForAgent {}
 
-    /**
-     * A notification that a node responded at a join address. The node may belong to another
-     * datacenter.
-     */
+    /** A notification that a node responded at a join address. The node may belong to another datacenter. */
     record JoinResponse(String joinAddress, MemberRecord responder) implements ForAgent {}
 
     /**
-     * A notification that this node has exchanged a join request with a node of another datacenter.
-     * Either node may have sent the request.
+     * A notification that this node has exchanged a join request with a node of another datacenter. Either node may
+     * have sent the request.
      */
     record WrongDatacenter(MemberRecord member) implements ForAgent {}
 
     /**
-     * A notification that startup can continue. Either a server has acknowledged this node's first
-     * announcement, or this node knows no other live server.
+     * A notification that startup can continue. Either a server has acknowledged this node's first announcement, or
+     * this node knows no other live server.
      */
     record Announced() implements ForAgent {}
 
@@ -70,11 +66,9 @@ public sealed interface ProtocolAction {
     record Changed() implements ForAgent {}
 
     /**
-     * A notification that a neighbor's heartbeats do not arrive, although the neighbor responds to
-     * pings.
+     * A notification that a neighbor's heartbeats do not arrive, although the neighbor responds to pings.
      *
-     * @param neighbor the affected neighbor, or null to report that heartbeats are no longer
-     *     missing
+     * @param neighbor the affected neighbor, or null to report that heartbeats are no longer missing
      */
     record HeartbeatsMissing(@Nullable MemberRecord neighbor) implements ForAgent {}
 

@@ -22,18 +22,16 @@ public sealed interface ProtocolEvent {
      * The response to {@link ProtocolAction.FindSeeds}.
      *
      * @param includesSelf whether a join address is this node's own. Such an address is not a seed.
-     * @param isFirstLookupPending whether the addresses of a cloud auto-join entry are still
-     *     missing
+     * @param isFirstLookupPending whether the addresses of a cloud auto-join entry are still missing
      */
-    record Seeds(Collection<Seed> seeds, boolean includesSelf, boolean isFirstLookupPending)
-            implements ProtocolEvent {}
+    record Seeds(Collection<Seed> seeds, boolean includesSelf, boolean isFirstLookupPending) implements ProtocolEvent {}
 
     /** An operator's request to contact the given seeds now. */
     record Join(List<Seed> seeds) implements ProtocolEvent {}
 
     /**
-     * A request to check that no other member has this node's name or ID. The result is {@link
-     * ProtocolAction.NameChecked} or {@link ProtocolAction.GiveUp}.
+     * A request to check that no other member has this node's name or ID. The result is
+     * {@link ProtocolAction.NameChecked} or {@link ProtocolAction.GiveUp}.
      *
      * @param expectsOthers whether other members may exist
      */
@@ -75,8 +73,7 @@ public sealed interface ProtocolEvent {
     record Leave() implements ProtocolEvent {}
 
     /**
-     * An operator's request to mark a member as left. The request has no effect if the member is
-     * alive or starting.
+     * An operator's request to mark a member as left. The request has no effect if the member is alive or starting.
      *
      * @param prune whether to remove the member from the member list as well
      */

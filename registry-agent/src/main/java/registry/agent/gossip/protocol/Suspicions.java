@@ -12,11 +12,10 @@ import registry.agent.gossip.member.MemberTable;
 import registry.common.util.LruMap;
 
 /**
- * The pending failure reports about members that this node does not probe directly. A report is
- * applied at its deadline, unless the member refutes it or sends this node a message first. Shortly
- * before the deadline, this node pings the member once. The ping is needed because a member
- * normally learns of a report from its neighbors, which may all be down. All times are in
- * milliseconds on the {@link LocalClock}. This class is not thread-safe.
+ * The pending failure reports about members that this node does not probe directly. A report is applied at its
+ * deadline, unless the member refutes it or sends this node a message first. Shortly before the deadline, this node
+ * pings the member once. The ping is needed because a member normally learns of a report from its neighbors, which may
+ * all be down. All times are in milliseconds on the {@link LocalClock}. This class is not thread-safe.
  */
 final class Suspicions {
     private static final long TIMEOUT_MILLIS = FailureDetector.REPORTED_FAILURE_TIMEOUT_MILLIS;
@@ -34,16 +33,10 @@ final class Suspicions {
     /** The reports about members that have been pinged, ordered by deadline. */
     private final SequencedMap<UUID, Report> pinged = new LinkedHashMap<>();
 
-    /**
-     * The last report about each process that was dropped because the process responded to the
-     * ping.
-     */
+    /** The last report about each process that was dropped because the process responded to the ping. */
     private final Map<UUID, MemberRecord> disproved = new LruMap<>(MAX_DISPROVED_REPORTS);
 
-    /**
-     * The time by which this node expects to have caught up on the updates that it missed while it
-     * was unreachable.
-     */
+    /** The time by which this node expects to have caught up on the updates that it missed while it was unreachable. */
     private long caughtUpAt;
 
     private record Report(MemberRecord failure, long deadline) {}
@@ -52,9 +45,7 @@ final class Suspicions {
         this.clock = clock;
     }
 
-    /**
-     * Adds a report and returns true, or returns false if a report about the process is pending.
-     */
+    /** Adds a report and returns true, or returns false if a report about the process is pending. */
     boolean add(MemberRecord failure) {
         long deadline = Math.max(clock.now(), caughtUpAt) + TIMEOUT_MILLIS;
         return !pinged.containsKey(failure.process())
@@ -72,8 +63,8 @@ final class Suspicions {
     }
 
     /**
-     * Returns whether a report is no newer than one that a ping has disproved. Forwarding such a
-     * report again would keep it circulating until the member's refutation arrives.
+     * Returns whether a report is no newer than one that a ping has disproved. Forwarding such a report again would
+     * keep it circulating until the member's refutation arrives.
      */
     boolean isDisproved(MemberRecord failure) {
         MemberRecord earlier = disproved.get(failure.process());
@@ -81,7 +72,8 @@ final class Suspicions {
     }
 
     /** Removes and returns the report about a process, or returns null if there is none. */
-    @Nullable MemberRecord remove(UUID process) {
+    @Nullable
+    MemberRecord remove(UUID process) {
         Report removed = (wasPinged(process) ? pinged : pending).remove(process);
         return removed == null ? null : removed.failure();
     }
@@ -98,7 +90,9 @@ final class Suspicions {
     }
 
     private long nextExpiryAt() {
-        return pinged.isEmpty() ? ProbeTarget.NEVER : pinged.firstEntry().getValue().deadline();
+        return pinged.isEmpty()
+                ? ProbeTarget.NEVER
+                : pinged.firstEntry().getValue().deadline();
     }
 
     /**
@@ -119,9 +113,9 @@ final class Suspicions {
     }
 
     /**
-     * Discards the reports, and gives members more time to refute new ones. This method is called
-     * after this node was stalled, or has refuted incorrect gossip about itself. The node may have
-     * missed other members' refutations and needs time to catch up.
+     * Discards the reports, and gives members more time to refute new ones. This method is called after this node was
+     * stalled, or has refuted incorrect gossip about itself. The node may have missed other members' refutations and
+     * needs time to catch up.
      */
     void reset() {
         pending.clear();
@@ -133,8 +127,7 @@ final class Suspicions {
     void postpone() {
         long earliest = clock.now() + TIMEOUT_MILLIS;
         for (Map<UUID, Report> reports : List.of(pending, pinged)) {
-            reports.replaceAll((_, report) ->
-                    new Report(report.failure(), Math.max(report.deadline(), earliest)));
+            reports.replaceAll((_, report) -> new Report(report.failure(), Math.max(report.deadline(), earliest)));
         }
     }
 }

@@ -19,13 +19,13 @@ import registry.common.net.HostPort;
 import registry.common.net.IpAddresses;
 
 /**
- * A helper for {@code join} requests. It checks each requested address for a reachable agent, and
- * adds the reachable addresses to {@link RetryJoin}. Errors use Consul's format.
+ * A helper for {@code join} requests. It checks each requested address for a reachable agent, and adds the reachable
+ * addresses to {@link RetryJoin}. Errors use Consul's format.
  */
 public record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
     /**
-     * Connects to each address in turn, and returns the addresses at which an agent responded. A
-     * host name stands for all of its IP addresses. Blocks until all addresses have been tried.
+     * Connects to each address in turn, and returns the addresses at which an agent responded. A host name stands for
+     * all of its IP addresses. Blocks until all addresses have been tried.
      *
      * @throws ApiException if no agent responded. The message contains one error for each address.
      */
@@ -59,8 +59,7 @@ public record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
     /** Returns the error for a join in which every address failed. */
     static ApiException failure(List<String> errors) {
         String count = errors.size() == 1 ? "1 error" : errors.size() + " errors";
-        return ApiException.rejected(
-                "%s occurred:\n\t* %s\n\n".formatted(count, String.join("\n\t* ", errors)));
+        return ApiException.rejected("%s occurred:\n\t* %s\n\n".formatted(count, String.join("\n\t* ", errors)));
     }
 
     private List<InetSocketAddress> resolve(String address) throws IOException {
@@ -68,8 +67,7 @@ public record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
         try {
             return seeds.resolve(address);
         } catch (UnknownHostException e) {
-            throw new IOException(
-                    "Failed to resolve " + host + ": lookup " + host + ": no such host", e);
+            throw new IOException("Failed to resolve " + host + ": lookup " + host + ": no such host", e);
         }
     }
 
@@ -80,15 +78,13 @@ public record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
         } catch (HandshakeRejectedException e) {
             throw new IOException("Failed to join " + ip + ": " + e.getMessage(), e);
         } catch (IOException e) {
-            String reason =
-                    switch (e) {
-                        case ConnectException _ -> "connect: connection refused";
-                        case NoRouteToHostException _ -> "connect: no route to host";
-                        case SocketTimeoutException _ -> "i/o timeout";
-                        case EOFException _ ->
-                                "the peer closed the connection; check that the address is a gossip port";
-                        default -> Objects.requireNonNullElse(e.getMessage(), e.toString());
-                    };
+            String reason = switch (e) {
+                case ConnectException _ -> "connect: connection refused";
+                case NoRouteToHostException _ -> "connect: no route to host";
+                case SocketTimeoutException _ -> "i/o timeout";
+                case EOFException _ -> "the peer closed the connection; check that the address is a gossip port";
+                default -> Objects.requireNonNullElse(e.getMessage(), e.toString());
+            };
             throw new IOException(
                     "Failed to join %s: dial tcp %s: %s"
                             .formatted(ip, IpAddresses.withPort(ip, target.getPort()), reason),

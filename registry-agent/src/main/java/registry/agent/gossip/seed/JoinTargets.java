@@ -23,8 +23,8 @@ public final class JoinTargets {
     private final MemberTable table;
 
     /**
-     * A map from each current join address to the node that last responded at that address. The
-     * value is empty if no node has responded yet.
+     * A map from each current join address to the node that last responded at that address. The value is empty if no
+     * node has responded yet.
      */
     private final Map<String, Optional<MemberRecord>> joinResponses = new ConcurrentHashMap<>();
 
@@ -45,8 +45,8 @@ public final class JoinTargets {
     }
 
     /**
-     * Returns the live member at a join address, or else the node that responded to a join request
-     * at that address. Returns null if there is neither.
+     * Returns the live member at a join address, or else the node that responded to a join request at that address.
+     * Returns null if there is neither.
      */
     private @Nullable MemberRecord nodeAt(String joinAddress) {
         return table.findAt(IpAddresses.socketAddress(joinAddress))
@@ -78,8 +78,7 @@ public final class JoinTargets {
     }
 
     /**
-     * Counts the joined addresses. An address does not count if a node of another datacenter
-     * responded there.
+     * Counts the joined addresses. An address does not count if a node of another datacenter responded there.
      *
      * @return the number of successful joins, which is at least one
      * @throws ApiException with Consul's message if all addresses belong to other datacenters
@@ -89,12 +88,11 @@ public final class JoinTargets {
         for (Seed seed : joined) {
             MemberRecord responder = nodeAt(seed.addressText());
             if (responder != null && isInOtherDatacenter(responder)) {
-                errors.add(
-                        "Failed to join %s: Member '%s' part of wrong datacenter '%s'"
-                                .formatted(
-                                        IpAddresses.shortest(seed.address().getAddress()),
-                                        responder.name(),
-                                        responder.datacenter()));
+                errors.add("Failed to join %s: Member '%s' part of wrong datacenter '%s'"
+                        .formatted(
+                                IpAddresses.shortest(seed.address().getAddress()),
+                                responder.name(),
+                                responder.datacenter()));
             }
         }
         if (errors.size() == joined.size()) {

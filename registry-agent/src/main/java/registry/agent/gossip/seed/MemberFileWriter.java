@@ -14,20 +14,19 @@ import registry.common.os.DurableFiles;
 import registry.common.task.Clock;
 
 /**
- * Saves the addresses of the live members after the member table has changed, so that the agent
- * finds its cluster again after a restart. This class is thread-safe.
+ * Saves the addresses of the live members after the member table has changed, so that the agent finds its cluster again
+ * after a restart. This class is thread-safe.
  */
 public final class MemberFileWriter implements AutoCloseable {
     /**
-     * The delay between a change and the write, per member. A small cluster saves its members after
-     * about a second. A large cluster changes more often and depends less on any one address, so it
-     * combines more changes into one write.
+     * The delay between a change and the write, per member. A small cluster saves its members after about a second. A
+     * large cluster changes more often and depends less on any one address, so it combines more changes into one write.
      */
     private static final long DELAY_PER_MEMBER_MILLIS = 100;
 
     /**
-     * The minimum delay. If this node loses its network, its neighbors time out within this period
-     * of each other. A shorter delay would save a list with only some of them.
+     * The minimum delay. If this node loses its network, its neighbors time out within this period of each other. A
+     * shorter delay would save a list with only some of them.
      */
     private static final long MIN_DELAY_MILLIS = 1_200;
 
@@ -42,8 +41,7 @@ public final class MemberFileWriter implements AutoCloseable {
     private final AtomicBoolean isScheduled = new AtomicBoolean();
     private boolean isFileOutdated;
 
-    public MemberFileWriter(
-            UUID localProcess, MemberTable table, RetryJoin seeds, Keyring keyring, Clock clock) {
+    public MemberFileWriter(UUID localProcess, MemberTable table, RetryJoin seeds, Keyring keyring, Clock clock) {
         this.localProcess = localProcess;
         this.table = table;
         this.seeds = seeds;
@@ -67,8 +65,8 @@ public final class MemberFileWriter implements AutoCloseable {
     }
 
     /**
-     * Saves the members, unless this node is not alive or knows no other live member. The previous
-     * list is more useful than an empty one.
+     * Saves the members, unless this node is not alive or knows no other live member. The previous list is more useful
+     * than an empty one.
      */
     private void save() throws IOException {
         List<MemberRecord> others = table.liveExcept(localProcess);
@@ -90,8 +88,8 @@ public final class MemberFileWriter implements AutoCloseable {
     }
 
     /**
-     * Confirms a provisional keyring. A keyring is provisional until this node has joined other
-     * members, which proves that they accept its key.
+     * Confirms a provisional keyring. A keyring is provisional until this node has joined other members, which proves
+     * that they accept its key.
      */
     private void confirmKeyring() throws IOException {
         try {

@@ -34,14 +34,13 @@ import registry.common.net.HostPort;
 import registry.common.os.DurableFiles;
 
 /**
- * The source of seeds, which are the addresses at which other members may be found. Seeds come from
- * the configuration, from {@code join} requests, and from the member file in the data directory.
- * Host names are resolved again for every join attempt.
+ * The source of seeds, which are the addresses at which other members may be found. Seeds come from the configuration,
+ * from {@code join} requests, and from the member file in the data directory. Host names are resolved again for every
+ * join attempt.
  *
- * <p>The member file stores the last known members and the incarnation number with which the agent
- * last started. After a restart, the agent uses a higher number, even if the clock has moved
- * backward. The file also stores the addresses of {@code join} requests, which apply until the
- * agent leaves or its configured join addresses change.
+ * <p>The member file stores the last known members and the incarnation number with which the agent last started. After
+ * a restart, the agent uses a higher number, even if the clock has moved backward. The file also stores the addresses
+ * of {@code join} requests, which apply until the agent leaves or its configured join addresses change.
  *
  * <p>This class is thread-safe. A slow DNS lookup or disk write does not block the other methods.
  */
@@ -81,10 +80,7 @@ public final class RetryJoin {
      * @param joined the further addresses from {@code join} requests
      */
     public record MemberFile(
-            long incarnation,
-            Map<String, String> members,
-            List<String> configured,
-            List<String> joined) {
+            long incarnation, Map<String, String> members, List<String> configured, List<String> joined) {
         static final MemberFile NONE = new MemberFile(0, Map.of(), List.of(), List.of());
     }
 
@@ -104,8 +100,7 @@ public final class RetryJoin {
      * @param autoJoin the cloud auto-join entries, which the caller starts and closes
      * @param port the port for addresses that do not specify one
      * @param file the member file, or null to store nothing
-     * @param isSelf a predicate that is true for this node's own addresses, which are not used as
-     *     seeds
+     * @param isSelf a predicate that is true for this node's own addresses, which are not used as seeds
      */
     public RetryJoin(
             Resolver resolver,
@@ -136,10 +131,7 @@ public final class RetryJoin {
             try {
                 seeds.add(new Seed(parseLiteral(text), nodeId));
             } catch (IOException | IllegalArgumentException e) {
-                log.warn(
-                        "ignoring invalid address of a last known member: file={} address={}",
-                        file,
-                        text);
+                log.warn("ignoring invalid address of a last known member: file={} address={}", file, text);
             }
         });
         return seeds.stream().filter(seed -> !isSelf.test(seed.address())).toList();
@@ -158,17 +150,14 @@ public final class RetryJoin {
         try {
             return Json.read(Files.readAllBytes(file), MemberFile.class);
         } catch (IOException | UncheckedIOException e) {
-            log.warn(
-                    "failed to read last known members: file={} error=\"{}\"",
-                    file,
-                    DurableFiles.reason(e));
+            log.warn("failed to read last known members: file={} error=\"{}\"", file, DurableFiles.reason(e));
             return MemberFile.NONE;
         }
     }
 
     /**
-     * Returns the initial incarnation of this process. It is greater than the initial incarnation
-     * of every earlier process that used the same data directory.
+     * Returns the initial incarnation of this process. It is greater than the initial incarnation of every earlier
+     * process that used the same data directory.
      */
     public long incarnation() {
         return incarnation;
@@ -179,9 +168,9 @@ public final class RetryJoin {
     }
 
     /**
-     * Returns whether any remembered member or join address could refer to another node. A join
-     * address that is this node's own IP address and port is ignored. A host name always counts,
-     * because it may resolve to more addresses later.
+     * Returns whether any remembered member or join address could refer to another node. A join address that is this
+     * node's own IP address and port is ignored. A host name always counts, because it may resolve to more addresses
+     * later.
      */
     public boolean hasOthers() {
         return !remembered.isEmpty() || !names().stream().allMatch(this::isLocalAddress);
@@ -210,12 +199,13 @@ public final class RetryJoin {
     }
 
     private List<String> withAutoJoinNames(List<String> hosts) {
-        return Stream.concat(hosts.stream(), autoJoin.stream().map(AutoJoinPoller::name)).toList();
+        return Stream.concat(hosts.stream(), autoJoin.stream().map(AutoJoinPoller::name))
+                .toList();
     }
 
     /**
-     * Returns the seeds for the join addresses and the remembered members, skipping this node's own
-     * addresses and names that cannot be resolved. May block on DNS lookups.
+     * Returns the seeds for the join addresses and the remembered members, skipping this node's own addresses and names
+     * that cannot be resolved. May block on DNS lookups.
      *
      * @param isContacted whether the addresses of a cloud auto-join entry receive join requests
      */
@@ -256,11 +246,10 @@ public final class RetryJoin {
     }
 
     /**
-     * Replaces the list of last known members in memory, without blocking. The list lets the agents
-     * find each other again after all of them have restarted.
+     * Replaces the list of last known members in memory, without blocking. The list lets the agents find each other
+     * again after all of them have restarted.
      *
-     * @return whether the list has changed, in which case the caller must save it with {@link
-     *     #write}
+     * @return whether the list has changed, in which case the caller must save it with {@link #write}
      */
     boolean remember(Collection<MemberRecord> members) {
         List<Seed> next = new ArrayList<>();
@@ -279,18 +268,15 @@ public final class RetryJoin {
         }
     }
 
-    /**
-     * Clears the list of last known members in memory. Later calls to {@link #remember} have no
-     * effect.
-     */
+    /** Clears the list of last known members in memory. Later calls to {@link #remember} have no effect. */
     public synchronized void forget() {
         isForgotten = true;
         remembered = List.of();
     }
 
     /**
-     * Saves the incarnation and the last known members to the member file, and blocks until the
-     * write has finished. Does nothing if there is no member file.
+     * Saves the incarnation and the last known members to the member file, and blocks until the write has finished.
+     * Does nothing if there is no member file.
      */
     void write() throws IOException {
         if (file == null) {
@@ -299,8 +285,7 @@ public final class RetryJoin {
         synchronized (fileLock) {
             Map<String, String> members = new TreeMap<>();
             remembered.forEach(seed -> members.put(seed.addressText(), seed.nodeId()));
-            DurableFiles.replace(
-                    file, Json.write(new MemberFile(incarnation, members, configured, joined())));
+            DurableFiles.replace(file, Json.write(new MemberFile(incarnation, members, configured, joined())));
         }
     }
 
@@ -315,18 +300,14 @@ public final class RetryJoin {
         try {
             write();
         } catch (IOException e) {
-            log.warn(
-                    "failed to save last known members: file={} error=\"{}\"",
-                    file,
-                    DurableFiles.reason(e));
+            log.warn("failed to save last known members: file={} error=\"{}\"", file, DurableFiles.reason(e));
         }
     }
 
     /**
      * Resolves a join address to all of its socket addresses. May block on a DNS lookup.
      *
-     * @throws UnknownHostException if the host cannot be resolved, or the address or port is
-     *     invalid
+     * @throws UnknownHostException if the host cannot be resolved, or the address or port is invalid
      */
     List<InetSocketAddress> resolve(String name) throws UnknownHostException {
         HostPort hostPort;

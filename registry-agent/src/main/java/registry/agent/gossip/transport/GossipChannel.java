@@ -8,11 +8,11 @@ import org.jgroups.stack.Protocol;
 import registry.agent.gossip.encryption.GossipSockets;
 
 /**
- * The JGroups channel that connects the agents of a cluster. Its protocol stack consists only of
- * {@link GossipTcp} and {@link GossipEventLoop}.
+ * The JGroups channel that connects the agents of a cluster. Its protocol stack consists only of {@link GossipTcp} and
+ * {@link GossipEventLoop}.
  *
- * <p>The channel does not use views (JGroups' own membership lists). If the transport received a
- * view, it would close its connections to all nodes that are not in the view.
+ * <p>The channel does not use views (JGroups' own membership lists). If the transport received a view, it would close
+ * its connections to all nodes that are not in the view.
  */
 public final class GossipChannel extends JChannel {
     public static final String CLUSTER = "registry";
@@ -30,13 +30,11 @@ public final class GossipChannel extends JChannel {
      * @param process the ID of this process, which is used as its JGroups address
      * @param upperProtocol the layer above the transport; a {@link GossipEventLoop} except in tests
      */
-    public GossipChannel(
-            GossipConfig config, UUID process, GossipSockets sockets, Protocol upperProtocol)
+    public GossipChannel(GossipConfig config, UUID process, GossipSockets sockets, Protocol upperProtocol)
             throws Exception {
         super(new GossipTcp(config, sockets), upperProtocol);
         setName(config.nodeName());
-        addAddressGenerator(() ->
-                new org.jgroups.util.UUID(
-                        process.getMostSignificantBits(), process.getLeastSignificantBits()));
+        addAddressGenerator(
+                () -> new org.jgroups.util.UUID(process.getMostSignificantBits(), process.getLeastSignificantBits()));
     }
 }

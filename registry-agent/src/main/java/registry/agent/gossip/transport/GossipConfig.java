@@ -14,8 +14,7 @@ import registry.common.encryption.Keyring;
  * The gossip configuration of this node.
  *
  * @param rpcPort the server RPC port, or 0 on a client agent
- * @param memberFile the file that stores the last known members across restarts, or null to store
- *     nothing
+ * @param memberFile the file that stores the last known members across restarts, or null to store nothing
  * @param keyring the gossip encryption keys
  * @param hasAcls whether the cluster has ACLs enabled, as far as this agent knows at startup
  */
@@ -41,8 +40,7 @@ public record GossipConfig(
     /**
      * Derives the gossip configuration from the agent configuration.
      *
-     * @param tags the tags that describe this node to other members, such as its role and
-     *     datacenter
+     * @param tags the tags that describe this node to other members, such as its role and datacenter
      */
     public static GossipConfig of(
             AgentConfig config,
@@ -77,8 +75,7 @@ public record GossipConfig(
 
     private static boolean isLocal(InetAddress address) {
         try {
-            return address.isLoopbackAddress()
-                    || NetworkInterface.getByInetAddress(address) != null;
+            return address.isLoopbackAddress() || NetworkInterface.getByInetAddress(address) != null;
         } catch (SocketException e) {
             return false;
         }

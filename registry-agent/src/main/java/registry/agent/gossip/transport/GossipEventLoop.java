@@ -28,10 +28,10 @@ import registry.common.os.ListenException;
 import registry.common.task.Clock;
 
 /**
- * The JGroups protocol layer that runs {@link MembershipProtocol} on top of {@link GossipTcp},
- * replacing the JGroups group membership service. A single thread, {@code gossip}, takes events
- * from the {@link Inbox} and executes the resulting actions. It is a platform thread, because busy
- * virtual threads could delay a virtual thread's heartbeats indefinitely.
+ * The JGroups protocol layer that runs {@link MembershipProtocol} on top of {@link GossipTcp}, replacing the JGroups
+ * group membership service. A single thread, {@code gossip}, takes events from the {@link Inbox} and executes the
+ * resulting actions. It is a platform thread, because busy virtual threads could delay a virtual thread's heartbeats
+ * indefinitely.
  */
 public final class GossipEventLoop extends Protocol {
     /** The maximum total size of the received messages that are queued for the event loop. */
@@ -57,9 +57,7 @@ public final class GossipEventLoop extends Protocol {
      * @param agent the consumer of the actions that are not network operations; must not block
      */
     public GossipEventLoop(
-            GossipConfig config,
-            MembershipProtocol membership,
-            Consumer<ProtocolAction.ForAgent> agent) {
+            GossipConfig config, MembershipProtocol membership, Consumer<ProtocolAction.ForAgent> agent) {
         this.config = config;
         this.inbox = new Inbox(membership);
         this.agent = agent;
@@ -131,9 +129,9 @@ public final class GossipEventLoop extends Protocol {
     // Incoming events
 
     /**
-     * Queues an event without blocking. May be called from any thread, even before {@link #start}.
-     * Every event except a heartbeat wakes the event loop. A heartbeat stays in the queue until the
-     * loop wakes for another event or for the next tick.
+     * Queues an event without blocking. May be called from any thread, even before {@link #start}. Every event except a
+     * heartbeat wakes the event loop. A heartbeat stays in the queue until the loop wakes for another event or for the
+     * next tick.
      */
     public void accept(ProtocolEvent event) {
         enqueue(event, 0);
@@ -155,10 +153,7 @@ public final class GossipEventLoop extends Protocol {
         }
     }
 
-    /**
-     * Queues a TCP message. Applies backpressure by blocking the connection's reader while the
-     * queue is full.
-     */
+    /** Queues a TCP message. Applies backpressure by blocking the connection's reader while the queue is full. */
     @Override
     public @Nullable Object up(Message message) {
         int bytes = message.getLength() + EVENT_OVERHEAD_BYTES;
@@ -189,12 +184,7 @@ public final class GossipEventLoop extends Protocol {
         return message.getLength() == 1
                 ? new ProtocolEvent.Ping(from, bytes[message.getOffset()] != 0)
                 : new ProtocolEvent.Message(
-                        from,
-                        Json.read(
-                                bytes,
-                                message.getOffset(),
-                                message.getLength(),
-                                GossipMessage.class));
+                        from, Json.read(bytes, message.getOffset(), message.getLength(), GossipMessage.class));
     }
 
     @Override
@@ -213,13 +203,11 @@ public final class GossipEventLoop extends Protocol {
         switch (action) {
             case ProtocolAction.ForAgent forAgent -> agent.accept(forAgent);
             case ProtocolAction.SendMessage(List<InetSocketAddress> to, GossipMessage message) ->
-                    sendMessage(to, message);
-            case ProtocolAction.Ping ping ->
-                    send(ping.to(), new byte[] {(byte) (ping.wantsAck() ? 1 : 0)});
-            case ProtocolAction.Disconnect disconnect ->
-                    tcp().disconnect(toAddress(disconnect.from()));
+                sendMessage(to, message);
+            case ProtocolAction.Ping ping -> send(ping.to(), new byte[] {(byte) (ping.wantsAck() ? 1 : 0)});
+            case ProtocolAction.Disconnect disconnect -> tcp().disconnect(toAddress(disconnect.from()));
             case ProtocolAction.Send(Datagram datagram, InetSocketAddress to) ->
-                    datagrams().send(datagram, to);
+                datagrams().send(datagram, to);
         }
     }
 

@@ -29,14 +29,14 @@ import registry.common.limit.MemoryBudget;
 import registry.common.util.ByteArrays;
 
 /**
- * The JGroups TCP transport, with two changes: sending never blocks, and incoming messages have a
- * size limit and a read timeout. The JGroups sender threads are not used, because the sockets from
- * {@link GossipSockets} queue outgoing data themselves.
+ * The JGroups TCP transport, with two changes: sending never blocks, and incoming messages have a size limit and a read
+ * timeout. The JGroups sender threads are not used, because the sockets from {@link GossipSockets} queue outgoing data
+ * themselves.
  */
 public final class GossipTcp extends TCP {
     /**
-     * The type of the event that is passed up the stack when a connection has closed or could not
-     * be opened. Its argument is a {@link ProtocolEvent}.
+     * The type of the event that is passed up the stack when a connection has closed or could not be opened. Its
+     * argument is a {@link ProtocolEvent}.
      */
     static final int CONNECTION_EVENT = Event.USER_DEFINED + 1;
 
@@ -45,22 +45,20 @@ public final class GossipTcp extends TCP {
     private static final int ID_BYTES = 16;
 
     /**
-     * The maximum size of a message, in bytes. The limit is the maximum size of the member table
-     * plus 256 KiB for the message's other fields.
+     * The maximum size of a message, in bytes. The limit is the maximum size of the member table plus 256 KiB for the
+     * message's other fields.
      */
     public static final int MAX_MESSAGE_BYTES = MemberTable.MAX_TABLE_BYTES + (256 << 10);
 
-    /**
-     * The size above which an incoming message counts against the memory quota for gossip messages.
-     */
+    /** The size above which an incoming message counts against the memory quota for gossip messages. */
     private static final int QUOTA_THRESHOLD_BYTES = 16 << 10;
 
     /** The resolution of the clock that JGroups uses to expire idle connections. */
     private static final long CLOCK_INTERVAL_MILLIS = 5_000;
 
     /**
-     * The time after which an unused connection is closed. Periodic table comparisons normally keep
-     * the connections between neighbors open.
+     * The time after which an unused connection is closed. Periodic table comparisons normally keep the connections
+     * between neighbors open.
      */
     private static final long IDLE_TIMEOUT_MILLIS = 300_000;
 
@@ -94,8 +92,8 @@ public final class GossipTcp extends TCP {
     }
 
     /**
-     * Sends a message without blocking. If there is no connection yet, a virtual thread connects
-     * and then sends the message.
+     * Sends a message without blocking. If there is no connection yet, a virtual thread connects and then sends the
+     * message.
      */
     @Override
     public @Nullable Object down(Message message) {
@@ -115,23 +113,17 @@ public final class GossipTcp extends TCP {
     }
 
     /**
-     * Sends the 16-byte ID of this process followed by the payload. The JGroups message format is
-     * avoided for security reasons. That format lets the sender choose which buffer sizes the
-     * receiver allocates and which classes it instantiates.
+     * Sends the 16-byte ID of this process followed by the payload. The JGroups message format is avoided for security
+     * reasons. That format lets the sender choose which buffer sizes the receiver allocates and which classes it
+     * instantiates.
      */
     private void send(Message message) {
         var self = (UUID) local_addr;
-        byte[] bytes =
-                ByteArrays.of(
-                        self.getMostSignificantBits(),
-                        self.getLeastSignificantBits(),
-                        message.getArray());
+        byte[] bytes = ByteArrays.of(self.getMostSignificantBits(), self.getLeastSignificantBits(), message.getArray());
         try {
             srv.send(message.getDest(), bytes, 0, bytes.length);
         } catch (Exception e) {
-            log.trace(
-                    "failed to send gossip message: from=%s to=%s error=\"%s\"",
-                    local_addr, message.getDest(), e);
+            log.trace("failed to send gossip message: from=%s to=%s error=\"%s\"", local_addr, message.getDest(), e);
         }
     }
 
@@ -142,10 +134,7 @@ public final class GossipTcp extends TCP {
         }
     }
 
-    /**
-     * Connects to an address, blocking until the attempt has finished, and returns whether it
-     * succeeded.
-     */
+    /** Connects to an address, blocking until the attempt has finished, and returns whether it succeeded. */
     private boolean connect(Address to) {
         try {
             srv.getConnection(to);
@@ -156,9 +145,7 @@ public final class GossipTcp extends TCP {
             }
             return srv.running();
         } catch (Exception e) {
-            log.trace(
-                    "failed to connect to gossip peer: from=%s to=%s error=\"%s\"",
-                    local_addr, to, e);
+            log.trace("failed to connect to gossip peer: from=%s to=%s error=\"%s\"", local_addr, to, e);
             // The JDK also throws ConnectException when the kernel gives up on a connection, but
             // CONNECT_TIMEOUT_MILLIS expires long before that.
             boolean isRefused = e instanceof ConnectException;
@@ -172,8 +159,8 @@ public final class GossipTcp extends TCP {
     }
 
     /**
-     * Reports a closed connection unless another connection to the peer remains. When two nodes
-     * connect to each other simultaneously, JGroups closes one of the two connections.
+     * Reports a closed connection unless another connection to the peer remains. When two nodes connect to each other
+     * simultaneously, JGroups closes one of the two connections.
      */
     @Override
     public void connectionClosed(Connection connection) {
@@ -192,23 +179,18 @@ public final class GossipTcp extends TCP {
         // peer reports that address itself and could forge it.
         var stream = (DataInputStream) in;
         var readDone = new CompletableFuture<@Nullable Void>();
-        readDone.orTimeout(readTimeoutMillis, TimeUnit.MILLISECONDS)
-                .exceptionally(timeout -> {
-                    Util.close(stream);
-                    return null;
-                });
-        try (var _ =
-                length > QUOTA_THRESHOLD_BYTES
-                        ? largeMessages.acquire(stream, 2L * length)
-                        : null) {
+        readDone.orTimeout(readTimeoutMillis, TimeUnit.MILLISECONDS).exceptionally(timeout -> {
+            Util.close(stream);
+            return null;
+        });
+        try (var _ = length > QUOTA_THRESHOLD_BYTES ? largeMessages.acquire(stream, 2L * length) : null) {
             byte[] message = stream.readNBytes(length);
             if (message.length < length) {
                 throw new EOFException();
             }
             ByteBuffer id = ByteBuffer.wrap(message);
-            up_prot.up(
-                    new BytesMessage(null, message, ID_BYTES, length - ID_BYTES)
-                            .setSrc(new UUID(id.getLong(), id.getLong())));
+            up_prot.up(new BytesMessage(null, message, ID_BYTES, length - ID_BYTES)
+                    .setSrc(new UUID(id.getLong(), id.getLong())));
         } finally {
             readDone.complete(null);
         }

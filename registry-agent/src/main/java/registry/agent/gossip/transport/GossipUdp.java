@@ -15,9 +15,8 @@ import registry.common.harness.DropList;
 import registry.common.os.ListenException;
 
 /**
- * The UDP transport, which uses the same port number as {@link GossipTcp}. Heartbeats use UDP
- * because TCP retransmissions would delay them. The {@code gossip-udp} thread receives the
- * datagrams.
+ * The UDP transport, which uses the same port number as {@link GossipTcp}. Heartbeats use UDP because TCP
+ * retransmissions would delay them. The {@code gossip-udp} thread receives the datagrams.
  */
 public final class GossipUdp implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(GossipUdp.class);
@@ -42,7 +41,11 @@ public final class GossipUdp implements AutoCloseable {
             socket = new DatagramSocket(config.endpoint().port(), bind);
         } catch (IOException e) {
             throw new ListenException(
-                    "ports.serf_lan", "udp", bind.getHostAddress(), config.endpoint().port(), e);
+                    "ports.serf_lan",
+                    "udp",
+                    bind.getHostAddress(),
+                    config.endpoint().port(),
+                    e);
         }
         receiver = Thread.ofPlatform().daemon().name("gossip-udp").start(this::receive);
     }

@@ -11,10 +11,7 @@ public final class ClusterRoutes {
     private ClusterRoutes() {}
 
     public static void addTo(
-            RouteTable.Builder table,
-            ServerClient servers,
-            AgentConfig config,
-            Membership membership) {
+            RouteTable.Builder table, ServerClient servers, AgentConfig config, Membership membership) {
         var forwarder = new ForwardingHandler(servers, config);
         new OperatorRoutes(servers, forwarder, membership, config.node().datacenter()).addTo(table);
         new HealthSummaryRoutes(forwarder).addTo(table);

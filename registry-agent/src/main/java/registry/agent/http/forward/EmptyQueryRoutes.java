@@ -11,8 +11,8 @@ import registry.server.catalog.CoordinateEndpoint;
 /**
  * The queries for configuration entries, gateways and cluster peerings, which never have results.
  *
- * <p>They must still block and return the query headers, or a client that watches them would poll
- * in a busy loop. Each runs the servers' query for coordinates, whose result never changes either.
+ * <p>They must still block and return the query headers, or a client that watches them would poll in a busy loop. Each
+ * runs the servers' query for coordinates, whose result never changes either.
  */
 record EmptyQueryRoutes(ForwardingHandler forwarder) {
     void addTo(RouteTable.Builder table) {
@@ -20,10 +20,7 @@ record EmptyQueryRoutes(ForwardingHandler forwarder) {
         routes.add("GET", "/v1/config/", r -> query(r, configEntries(r)));
         routes.add("GET", "/v1/peerings", r -> query(r, ApiResponse.json(r, List.of())));
         routes.add(
-                "GET",
-                "/v1/catalog/gateway-services/",
-                r -> query(r, ApiResponse.json(r, null)),
-                RouteFlag.NAMESPACED);
+                "GET", "/v1/catalog/gateway-services/", r -> query(r, ApiResponse.json(r, null)), RouteFlag.NAMESPACED);
     }
 
     private ApiResponse query(ApiRequest request, ApiResponse result) throws InterruptedException {
@@ -36,8 +33,6 @@ record EmptyQueryRoutes(ForwardingHandler forwarder) {
             return ApiResponse.json(request, List.of());
         }
         return ApiResponse.text(
-                404,
-                "Config entry not found for \"%s\" / \"%s\""
-                        .formatted(kindAndName[0], kindAndName[1]));
+                404, "Config entry not found for \"%s\" / \"%s\"".formatted(kindAndName[0], kindAndName[1]));
     }
 }

@@ -30,20 +30,19 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
 /**
- * The handler that forwards HTTP requests to the servers as RPCs. It implements consistency modes,
- * blocking queries, the agent cache and the {@code X-Consul-*} response headers for the forwarded
- * routes.
+ * The handler that forwards HTTP requests to the servers as RPCs. It implements consistency modes, blocking queries,
+ * the agent cache and the {@code X-Consul-*} response headers for the forwarded routes.
  */
 final class ForwardingHandler {
     /**
-     * The wait time used when an interrupted blocking query is repeated. It is minimal, so that the
-     * query returns almost immediately.
+     * The wait time used when an interrupted blocking query is repeated. It is minimal, so that the query returns
+     * almost immediately.
      */
     private static final Duration MIN_WAIT_TIME = Duration.ofMillis(1);
 
     /**
-     * The timeout for the single retry of a read whose thread was interrupted. The timeout is
-     * short, because an interrupt usually means that the client has disconnected.
+     * The timeout for the single retry of a read whose thread was interrupted. The timeout is short, because an
+     * interrupt usually means that the client has disconnected.
      */
     private static final Duration FINAL_READ_TIMEOUT = Duration.ofSeconds(1);
 
@@ -59,8 +58,8 @@ final class ForwardingHandler {
     }
 
     /**
-     * Adds an HTTP route for each public server endpoint. These routes only forward the request to
-     * the servers. Endpoints for which the agent has its own handler are skipped.
+     * Adds an HTTP route for each public server endpoint. These routes only forward the request to the servers.
+     * Endpoints for which the agent has its own handler are skipped.
      */
     void addPassThroughRoutes(RouteTable.Builder table, List<RpcRoute> routes) {
         for (RpcRoute route : routes) {
@@ -80,12 +79,11 @@ final class ForwardingHandler {
     private Map<String, List<String>> paramsOf(RpcRoute route, ApiRequest request) {
         var params = new TreeMap<String, List<String>>();
         for (String name : route.params()) {
-            List<String> values =
-                    switch (name) {
-                        case RpcRoute.AGENT_PARAM -> List.of(config.node().name());
-                        case RpcRoute.CLIENT_IP_PARAM -> List.of(clientAddress(request));
-                        default -> name.startsWith("_") ? List.of() : request.query().all(name);
-                    };
+            List<String> values = switch (name) {
+                case RpcRoute.AGENT_PARAM -> List.of(config.node().name());
+                case RpcRoute.CLIENT_IP_PARAM -> List.of(clientAddress(request));
+                default -> name.startsWith("_") ? List.of() : request.query().all(name);
+            };
             if (!values.isEmpty()) {
                 params.put(name, values);
             }
@@ -97,7 +95,8 @@ final class ForwardingHandler {
             params.put(ServerRequest.PRETTY_PARAM, List.of(""));
         }
         if (route.kind() == RpcRoute.Kind.WRITE && !request.query().isEmpty()) {
-            String ignored = IgnoredParams.encode(route, request.query().without("token").names());
+            String ignored =
+                    IgnoredParams.encode(route, request.query().without("token").names());
             if (!ignored.isEmpty()) {
                 params.put(IgnoredParams.PARAM, List.of(ignored));
             }
@@ -105,9 +104,7 @@ final class ForwardingHandler {
         return params;
     }
 
-    /**
-     * Returns the first address in {@code X-Forwarded-For}, or else the address of the connection.
-     */
+    /** Returns the first address in {@code X-Forwarded-For}, or else the address of the connection. */
     private static String clientAddress(ApiRequest request) {
         String forwarded = request.header("X-Forwarded-For");
         if (forwarded != null && !forwarded.isBlank()) {
@@ -118,15 +115,14 @@ final class ForwardingHandler {
     }
 
     /**
-     * Forwards a request that only the leader can serve: either a write, or a read of information
-     * that only the leader has.
+     * Forwards a request that only the leader can serve: either a write, or a read of information that only the leader
+     * has.
      */
     ApiResponse forward(RpcRoute route, ApiRequest request) throws InterruptedException {
         var forwarded = ServerRequest.of(route, request.rest(), paramsOf(route, request));
-        String inBody =
-                route.has(RouteFlag.BODY_DATACENTER)
-                        ? RequestBodyDecoder.read(request.body(), ForwardingHandler::datacenterOf)
-                        : "";
+        String inBody = route.has(RouteFlag.BODY_DATACENTER)
+                ? RequestBodyDecoder.read(request.body(), ForwardingHandler::datacenterOf)
+                : "";
         ServerClient servers = inBody.isEmpty() ? servers(request) : in(inBody);
         return servers.call(forwarded.withBody(request.body()).withClient(request.clientNetwork()));
     }
@@ -138,8 +134,7 @@ final class ForwardingHandler {
     }
 
     /**
-     * Runs a query with the options of an HTTP request for another route, and returns only the
-     * headers of its response.
+     * Runs a query with the options of an HTTP request for another route, and returns only the headers of its response.
      */
     List<Header> readHeaders(RpcRoute route, ApiRequest request) throws InterruptedException {
         return serveRead(read(route, request), request.client()).headers();
@@ -157,13 +152,11 @@ final class ForwardingHandler {
             @Override
             public @Nullable ApiResponse tryHandle(ApiRequest request) {
                 Read read = read(route, request);
-                ApiResponse response =
-                        read.options().minIndex() == 0 && !read.options().maxStale().isPositive()
-                                ? serverClient.tryQuery(read.request())
-                                : null;
-                return response == null
-                        ? null
-                        : ForwardingHandler.this.toHttpResponse(read, response, true);
+                ApiResponse response = read.options().minIndex() == 0
+                                && !read.options().maxStale().isPositive()
+                        ? serverClient.tryQuery(read.request())
+                        : null;
+                return response == null ? null : ForwardingHandler.this.toHttpResponse(read, response, true);
             }
         };
     }
@@ -172,23 +165,16 @@ final class ForwardingHandler {
         boolean discovery = route.has(RouteFlag.DISCOVERY);
         ReadOptions options = ReadOptions.of(request, config.queries(), discovery);
         String datacenter = RequestTarget.datacenter(request);
-        var serverRequest =
-                ServerRequest.of(
-                        route,
-                        new Credential.Token(request.token()),
-                        r -> {
-                            r.name = request.rest();
-                            r.params = paramsOf(route, request);
-                            r.consistency = options.consistency();
-                            r.minIndex = options.minIndex();
-                            r.maxWait = options.maxWait();
-                            r.streamed = true;
-                            r.client = request.clientNetwork();
-                        });
-        return new Read(
-                discovery,
-                options,
-                serverRequest.in(isLocalDatacenter(datacenter) ? "" : datacenter));
+        var serverRequest = ServerRequest.of(route, new Credential.Token(request.token()), r -> {
+            r.name = request.rest();
+            r.params = paramsOf(route, request);
+            r.consistency = options.consistency();
+            r.minIndex = options.minIndex();
+            r.maxWait = options.maxWait();
+            r.streamed = true;
+            r.client = request.clientNetwork();
+        });
+        return new Read(discovery, options, serverRequest.in(isLocalDatacenter(datacenter) ? "" : datacenter));
     }
 
     /** A parsed read request. */
@@ -203,8 +189,7 @@ final class ForwardingHandler {
         return isLocalDatacenter(datacenter) ? serverClient : serverClient.in(datacenter);
     }
 
-    private ApiResponse serveRead(Read read, @Nullable InetAddress client)
-            throws InterruptedException {
+    private ApiResponse serveRead(Read read, @Nullable InetAddress client) throws InterruptedException {
         Duration maxStale = read.options().maxStale();
         boolean cacheable = usesCache(read);
         ApiResponse cached = cacheable ? agentCache.find(read.request()) : null;
@@ -213,8 +198,7 @@ final class ForwardingHandler {
         }
         // At this point, any cached response is too stale to use. A blocking query that got such a
         // response has already waited in the cache, so it must not wait again on the server.
-        ServerRequest request =
-                cached == null ? read.request() : read.request().waiting(0, Duration.ZERO);
+        ServerRequest request = cached == null ? read.request() : read.request().waiting(0, Duration.ZERO);
         ApiResponse response = read(request, maxStale);
         if (cacheable) {
             agentCache.put(client, serverClient, read.request(), response);
@@ -225,8 +209,8 @@ final class ForwardingHandler {
     /**
      * Adds the query and cache headers to a server's response.
      *
-     * @param isCacheHit whether to report a cache hit if the request has {@code ?cached}. On a
-     *     server, a read from the local datacenter bypasses the agent cache and counts as a hit.
+     * @param isCacheHit whether to report a cache hit if the request has {@code ?cached}. On a server, a read from the
+     *     local datacenter bypasses the agent cache and counts as a hit.
      */
     private ApiResponse toHttpResponse(Read read, ApiResponse response, boolean isCacheHit) {
         List<Header> headers = queryHeaders(read, response);
@@ -245,10 +229,9 @@ final class ForwardingHandler {
     }
 
     /**
-     * Returns whether the read uses the agent cache. A read from a remote datacenter uses the cache
-     * if it requests caching or stale consistency. A read from the local datacenter uses the cache
-     * if it requests caching and this agent is a client. Servers already have the local data in
-     * memory.
+     * Returns whether the read uses the agent cache. A read from a remote datacenter uses the cache if it requests
+     * caching or stale consistency. A read from the local datacenter uses the cache if it requests caching and this
+     * agent is a client. Servers already have the local data in memory.
      */
     private boolean usesCache(Read read) {
         boolean isRemote = !read.request().datacenter().isEmpty();
@@ -273,9 +256,7 @@ final class ForwardingHandler {
             // The interrupt means that the client has closed the connection. The client may have
             // closed only its sending side and may still expect a response. Repeat the read without
             // waiting for a change.
-            response =
-                    serverClient.call(
-                            request.waiting(request.minIndex(), MIN_WAIT_TIME), FINAL_READ_TIMEOUT);
+            response = serverClient.call(request.waiting(request.minIndex(), MIN_WAIT_TIME), FINAL_READ_TIMEOUT);
             Thread.currentThread().interrupt();
         }
         return request.consistency() == Consistency.STALE && isTooOld(response, maxStale)
@@ -287,18 +268,17 @@ final class ForwardingHandler {
     static List<Header> queryHeaders(ApiResponse response) {
         var headers = new ArrayList<Header>(6);
         headers.add(new Header("X-Consul-Index", Long.toString(Math.max(1, response.index()))));
-        headers.add(
-                new Header(
-                        "X-Consul-Knownleader", Boolean.toString(response.queryMeta().leader())));
-        headers.add(
-                new Header("X-Consul-Lastcontact", Long.toString(response.lastContactMillis())));
+        headers.add(new Header(
+                "X-Consul-Knownleader", Boolean.toString(response.queryMeta().leader())));
+        headers.add(new Header("X-Consul-Lastcontact", Long.toString(response.lastContactMillis())));
         return headers;
     }
 
     private static List<Header> queryHeaders(Read read, ApiResponse response) {
         List<Header> headers = queryHeaders(response);
         if (read.discovery()) {
-            headers.add(new Header("X-Consul-Effective-Consistency", read.options().effective()));
+            headers.add(
+                    new Header("X-Consul-Effective-Consistency", read.options().effective()));
         }
         if (response.queryMeta().filtered() && !read.request().token().isEmpty()) {
             headers.add(FILTERED);

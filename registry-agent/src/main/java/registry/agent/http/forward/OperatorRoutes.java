@@ -26,14 +26,11 @@ import registry.server.operator.OperatorEndpoint;
 import registry.server.operator.StatusEndpoint;
 
 /**
- * The status, datacenter and Raft configuration endpoints, most of which use this agent's own view
- * of the servers. Compatible with Consul 1.9.8.
+ * The status, datacenter and Raft configuration endpoints, most of which use this agent's own view of the servers.
+ * Compatible with Consul 1.9.8.
  */
 record OperatorRoutes(
-        ServerClient serverClient,
-        ForwardingHandler forwarder,
-        Membership membership,
-        String datacenter) {
+        ServerClient serverClient, ForwardingHandler forwarder, Membership membership, String datacenter) {
     private static final String PROTOCOL = "3";
 
     void addTo(RouteTable.Builder table) {
@@ -55,12 +52,13 @@ record OperatorRoutes(
 
     /** Returns the local datacenter, followed by the others in order of round-trip time. */
     private List<String> datacenters() {
-        return Stream.concat(Stream.of(datacenter), serverClient.datacenters().stream()).toList();
+        return Stream.concat(Stream.of(datacenter), serverClient.datacenters().stream())
+                .toList();
     }
 
     /**
-     * Lists the datacenters of the WAN pool. Their coordinate lists are empty, because network
-     * coordinates are not measured.
+     * Lists the datacenters of the WAN pool. Their coordinate lists are empty, because network coordinates are not
+     * measured.
      */
     private ApiResponse datacenterCoordinates(ApiRequest request) {
         List<String> names = membership.hasWanPool() ? datacenters() : List.of();
@@ -68,14 +66,7 @@ record OperatorRoutes(
                 request,
                 names.stream()
                         .map(name ->
-                                new TreeMap<>(
-                                        Map.of(
-                                                "Datacenter",
-                                                name,
-                                                "AreaID",
-                                                "wan",
-                                                "Coordinates",
-                                                List.of())))
+                                new TreeMap<>(Map.of("Datacenter", name, "AreaID", "wan", "Coordinates", List.of())))
                         .toList());
     }
 
@@ -102,9 +93,7 @@ record OperatorRoutes(
                 : forwarder.forward(OperatorEndpoint.RAFT_CONFIGURATION, request);
     }
 
-    /**
-     * Returns the Raft voters known to this agent. This works even if the cluster has no leader.
-     */
+    /** Returns the Raft voters known to this agent. This works even if the cluster has no leader. */
     private RaftConfiguration localRaftConfiguration() {
         Optional<String> leader = serverClient.leaderAddress();
         var rows = new ArrayList<RaftServer>();

@@ -29,10 +29,7 @@ import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotArchive;
 import registry.server.snapshot.SnapshotEndpoint;
 
-/**
- * The {@code /v1/snapshot} endpoints, which save and restore the cluster state. Compatible with
- * Consul 1.9.8.
- */
+/** The {@code /v1/snapshot} endpoints, which save and restore the cluster state. Compatible with Consul 1.9.8. */
 final class SnapshotRoutes {
     private static final Logger log = LoggerFactory.getLogger(SnapshotRoutes.class);
     private static final String PATH = "/v1/snapshot";
@@ -61,10 +58,9 @@ final class SnapshotRoutes {
 
     private ApiResponse save(ApiRequest request) throws InterruptedException {
         boolean stale = request.query().has("stale");
-        var save =
-                ServerRequest.of(SnapshotEndpoint.SAVE)
-                        .with(stale ? Consistency.STALE : Consistency.CONSISTENT)
-                        .streamed(true);
+        var save = ServerRequest.of(SnapshotEndpoint.SAVE)
+                .with(stale ? Consistency.STALE : Consistency.CONSISTENT)
+                .streamed(true);
         ApiResponse response = forwarder.servers(request).call(save);
         return response.withAll(ForwardingHandler.queryHeaders(response));
     }
@@ -80,21 +76,19 @@ final class SnapshotRoutes {
             InputStream upload = request.upload();
             DiskIo.run(() -> receive(upload, file));
             report = DiskIo.call(() -> convertConsulSnapshot(file));
-            restore.checkHeaps(
-                    DiskIo.call(() -> verify(file)), DiskIo.call(() -> Files.size(file)));
+            restore.checkHeaps(DiskIo.call(() -> verify(file)), DiskIo.call(() -> Files.size(file)));
             try (InputStream in = Files.newInputStream(file)) {
                 restore.run(in);
             }
         } finally {
             deleteQuietly(file);
         }
-        return report.map(text -> ApiResponse.text(200, text + "\n"))
-                .orElse(ApiResponse.empty(200));
+        return report.map(text -> ApiResponse.text(200, text + "\n")).orElse(ApiResponse.empty(200));
     }
 
     /**
-     * If the file is a Consul snapshot, converts it in place and returns the import report.
-     * Otherwise leaves the file unchanged and returns empty.
+     * If the file is a Consul snapshot, converts it in place and returns the import report. Otherwise leaves the file
+     * unchanged and returns empty.
      */
     private Optional<String> convertConsulSnapshot(Path file) {
         Path translated = Path.of(file + ".translated");
@@ -121,23 +115,17 @@ final class SnapshotRoutes {
         try {
             DiskIo.run(() -> Files.deleteIfExists(file));
         } catch (IOException e) {
-            log.warn(
-                    "failed to delete temporary snapshot file: error=\"{}\"",
-                    DurableFiles.explain(e));
+            log.warn("failed to delete temporary snapshot file: error=\"{}\"", DurableFiles.explain(e));
         }
     }
 
-    /**
-     * Creates a temporary file for an upload. The first call deletes files left by a previous
-     * process.
-     */
+    /** Creates a temporary file for an upload. The first call deletes files left by a previous process. */
     private synchronized Path createUploadFile() throws IOException {
         if (dataDir == null) {
             return Files.createTempFile("registry-restore-", ".snap");
         }
         if (!staleFilesDeleted) {
-            try (DirectoryStream<Path> staleFiles =
-                    Files.newDirectoryStream(dataDir, "restore-*.snap*")) {
+            try (DirectoryStream<Path> staleFiles = Files.newDirectoryStream(dataDir, "restore-*.snap*")) {
                 for (Path file : staleFiles) {
                     Files.deleteIfExists(file);
                 }

@@ -18,10 +18,7 @@ import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.server.txn.TxnEndpoint;
 
-/**
- * The {@code /v1/txn} endpoint, which applies several operations atomically. Compatible with Consul
- * 1.9.8.
- */
+/** The {@code /v1/txn} endpoint, which applies several operations atomically. Compatible with Consul 1.9.8. */
 record TxnRoutes(ForwardingHandler forwarder, AgentConfig config) {
 
     void addTo(RouteTable.Builder table) {
@@ -36,20 +33,18 @@ record TxnRoutes(ForwardingHandler forwarder, AgentConfig config) {
         RpcRoute route = txn.writes() ? TxnEndpoint.APPLY : TxnEndpoint.READ;
         Map<String, List<String>> params =
                 request.pretty() ? Map.of(ServerRequest.PRETTY_PARAM, List.of("")) : Map.of();
-        var serverRequest =
-                ServerRequest.of(route, "", params)
-                        .withBody(Json.write(txn))
-                        .with(options.consistency())
-                        .withToken(request.token())
-                        .withClient(request.clientNetwork())
-                        .streamed(true);
+        var serverRequest = ServerRequest.of(route, "", params)
+                .withBody(Json.write(txn))
+                .with(options.consistency())
+                .withToken(request.token())
+                .withClient(request.clientNetwork())
+                .streamed(true);
         return forwarder.servers(request).call(serverRequest);
     }
 
     private List<Txn.Op> ops(ApiRequest request) {
         try {
-            return RequestBodyDecoder.readList(
-                    request.body(), Txn.Op.class, RequestLimits::checkTxnOps);
+            return RequestBodyDecoder.readList(request.body(), Txn.Op.class, RequestLimits::checkTxnOps);
         } catch (ApiException e) {
             throw RequestBodyDecoder.withErrorPrefix("Failed to parse body: ", e);
         }

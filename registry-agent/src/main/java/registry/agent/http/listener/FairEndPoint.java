@@ -22,17 +22,16 @@ import registry.common.limit.FairScheduler;
 /**
  * A TCP connection that shares the CPU fairly with the connections of other clients.
  *
- * <p>Jetty serves a connection for as long as input is available, and serves all ready connections
- * before it polls again. One client could therefore occupy a thread indefinitely with large
- * headers, pipelined requests or tiny chunks. This class splits a connection's work into short time
- * slices, called turns. Turns that run on the selector thread are scheduled by the selector's
- * {@link RoundRobinQueue}. Turns that run on a virtual thread are scheduled by the {@link
- * FairScheduler}.
+ * <p>Jetty serves a connection for as long as input is available, and serves all ready connections before it polls
+ * again. One client could therefore occupy a thread indefinitely with large headers, pipelined requests or tiny chunks.
+ * This class splits a connection's work into short time slices, called turns. Turns that run on the selector thread are
+ * scheduled by the selector's {@link RoundRobinQueue}. Turns that run on a virtual thread are scheduled by the
+ * {@link FairScheduler}.
  */
 final class FairEndPoint extends SocketChannelEndPoint {
     /**
-     * The maximum length of a turn, which is the period in which one connection may keep reading.
-     * When the turn ends, the connection stops reading until the selector selects it again.
+     * The maximum length of a turn, which is the period in which one connection may keep reading. When the turn ends,
+     * the connection stops reading until the selector selects it again.
      */
     private static final long MAX_TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
@@ -59,22 +58,17 @@ final class FairEndPoint extends SocketChannelEndPoint {
         super(channel, selector, key, scheduler);
         this.selectorQueue = selectorQueue;
         this.virtualThreads = virtualThreads;
-        client =
-                getRemoteSocketAddress() instanceof InetSocketAddress peer
-                        ? ClientKey.of(peer.getAddress())
-                        : "";
+        client = getRemoteSocketAddress() instanceof InetSocketAddress peer ? ClientKey.of(peer.getAddress()) : "";
     }
 
     /** Returns the underlying TCP endpoint, unwrapping TLS if necessary. */
     static FairEndPoint of(EndPoint endPoint) {
-        return endPoint instanceof EndPoint.Wrapper tls
-                ? of(tls.unwrap())
-                : (FairEndPoint) endPoint;
+        return endPoint instanceof EndPoint.Wrapper tls ? of(tls.unwrap()) : (FairEndPoint) endPoint;
     }
 
     /**
-     * Queues the task that handles the connection's I/O, so that the task runs when it is this
-     * client's turn. Always returns null, so that Jetty does not run the task itself.
+     * Queues the task that handles the connection's I/O, so that the task runs when it is this client's turn. Always
+     * returns null, so that Jetty does not run the task itself.
      */
     @Override
     public @Nullable Runnable onSelected() {
@@ -89,33 +83,26 @@ final class FairEndPoint extends SocketChannelEndPoint {
             AtomicInteger pending = pendingTasks;
             Runnable whileOpen = whileReachable(task);
             pending.incrementAndGet();
-            FairScheduler.REQUESTS.execute(
-                    client,
-                    virtualThreads,
-                    () -> {
-                        try {
-                            whileOpen.run();
-                        } finally {
-                            pending.decrementAndGet();
-                        }
-                    });
+            FairScheduler.REQUESTS.execute(client, virtualThreads, () -> {
+                try {
+                    whileOpen.run();
+                } finally {
+                    pending.decrementAndGet();
+                }
+            });
         } else if (lastReader != null && lastReader.getState() == Thread.State.WAITING) {
             // A virtual thread is waiting for more of the request body, and the task only wakes
             // that thread. Queue the wakeup, so that the thread resumes when the scheduler next
             // serves this client.
             Runnable whileOpen = whileReachable(task);
-            FairScheduler.REQUESTS.resume(
-                    client, lastReader, () -> Invocable.invokeNonBlocking(whileOpen));
+            FairScheduler.REQUESTS.resume(client, lastReader, () -> Invocable.invokeNonBlocking(whileOpen));
         } else {
             runOnSelector(task);
         }
         return null;
     }
 
-    /**
-     * Ignores the timeout while the client is waiting for this agent, as in a burst of TLS
-     * handshakes.
-     */
+    /** Ignores the timeout while the client is waiting for this agent, as in a burst of TLS handshakes. */
     @Override
     protected void onIdleExpired(TimeoutException timeout) {
         if (pendingTasks.get() == 0) {
@@ -124,8 +111,8 @@ final class FairEndPoint extends SocketChannelEndPoint {
     }
 
     /**
-     * Queues a non-blocking task to run on the selector thread. The selector runs the queued tasks
-     * of different clients in round-robin order.
+     * Queues a non-blocking task to run on the selector thread. The selector runs the queued tasks of different clients
+     * in round-robin order.
      *
      * @param task the connection, or one of this endpoint's own tasks
      */
@@ -135,8 +122,8 @@ final class FairEndPoint extends SocketChannelEndPoint {
     }
 
     /**
-     * Wraps a task so that a queue does not keep the buffers of a closed connection. The endpoint
-     * must reference the task. The selector references the endpoint for as long as it is open.
+     * Wraps a task so that a queue does not keep the buffers of a closed connection. The endpoint must reference the
+     * task. The selector references the endpoint for as long as it is open.
      */
     private static Runnable whileReachable(Runnable task) {
         var reference = new WeakReference<>(task);
@@ -149,9 +136,8 @@ final class FairEndPoint extends SocketChannelEndPoint {
     }
 
     /**
-     * Reads from the socket. If the connection has used up its time slice, this method returns 0 as
-     * if no input were available. Jetty then stops reading and waits for the selector, which lets
-     * other connections run.
+     * Reads from the socket. If the connection has used up its time slice, this method returns 0 as if no input were
+     * available. Jetty then stops reading and waits for the selector, which lets other connections run.
      */
     @Override
     public int fill(ByteBuffer buffer) throws IOException {

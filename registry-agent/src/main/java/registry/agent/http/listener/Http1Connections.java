@@ -21,30 +21,23 @@ import org.eclipse.jetty.util.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A factory for HTTP/1.1 connections that behave like those of Go's HTTP server. Consul clients
- * rely on that behavior.
+ * A factory for HTTP/1.1 connections that behave like those of Go's HTTP server. Consul clients rely on that behavior.
  *
- * <p>Idle connections stay open indefinitely between requests. Some {@code Host} values are
- * accepted even though Jetty would reject them: {@code :8500}, {@code [127.0.0.1]:8500} and the
- * empty value. Go clients send {@code :8500} if the configured address has no host. {@link
- * RequestHeaderParser} accounts for the memory of the headers.
+ * <p>Idle connections stay open indefinitely between requests. Some {@code Host} values are accepted even though Jetty
+ * would reject them: {@code :8500}, {@code [127.0.0.1]:8500} and the empty value. Go clients send {@code :8500} if the
+ * configured address has no host. {@link RequestHeaderParser} accounts for the memory of the headers.
  */
 final class Http1Connections extends HttpConnectionFactory {
-    /**
-     * The compliance mode that disables Jetty's {@code Host} validation. This class validates the
-     * header itself.
-     */
+    /** The compliance mode that disables Jetty's {@code Host} validation. This class validates the header itself. */
     static final HttpCompliance COMPLIANCE =
             HttpCompliance.RFC7230.with("ANY_HOST", HttpCompliance.Violation.UNSAFE_HOST_HEADER);
 
-    /**
-     * The characters allowed in a host in addition to letters and digits (RFC 3986, section 3.2.2).
-     */
+    /** The characters allowed in a host in addition to letters and digits (RFC 3986, section 3.2.2). */
     private static final String HOST_PUNCTUATION = "!$%&'()*+,-.:;=[]_~";
 
     /**
-     * The maximum number of header fields in a request. The number is limited because a parsed
-     * field takes up to 25 times as much memory as its text.
+     * The maximum number of header fields in a request. The number is limited because a parsed field takes up to 25
+     * times as much memory as its text.
      */
     private static final int MAX_HEADER_FIELDS = 256;
 
@@ -71,33 +64,28 @@ final class Http1Connections extends HttpConnectionFactory {
 
         @Override
         protected RequestHandler newRequestHandler() {
-            handler =
-                    new RequestHandler() {
-                        private int fields;
+            handler = new RequestHandler() {
+                private int fields;
 
-                        @Override
-                        public void startRequest(String method, String uri, HttpVersion version) {
-                            fields = 0;
-                            super.startRequest(method, uri, version);
-                        }
+                @Override
+                public void startRequest(String method, String uri, HttpVersion version) {
+                    fields = 0;
+                    super.startRequest(method, uri, version);
+                }
 
-                        @Override
-                        public void parsedHeader(HttpField field) {
-                            if (++fields > MAX_HEADER_FIELDS) {
-                                throw new HttpException.RuntimeException(
-                                        HttpStatus.REQUEST_HEADER_FIELDS_TOO_LARGE_431);
-                            }
-                            ((RequestHeaderParser) getParser()).countField();
-                            super.parsedHeader(
-                                    field.getHeader() == HttpHeader.HOST
-                                            ? parseHost(field)
-                                            : field);
-                        }
+                @Override
+                public void parsedHeader(HttpField field) {
+                    if (++fields > MAX_HEADER_FIELDS) {
+                        throw new HttpException.RuntimeException(HttpStatus.REQUEST_HEADER_FIELDS_TOO_LARGE_431);
+                    }
+                    ((RequestHeaderParser) getParser()).countField();
+                    super.parsedHeader(field.getHeader() == HttpHeader.HOST ? parseHost(field) : field);
+                }
 
-                        // No route uses trailers, so discard them.
-                        @Override
-                        public void parsedTrailer(HttpField field) {}
-                    };
+                // No route uses trailers, so discard them.
+                @Override
+                public void parsedTrailer(HttpField field) {}
+            };
             return handler;
         }
 
@@ -117,10 +105,9 @@ final class Http1Connections extends HttpConnectionFactory {
     }
 
     /**
-     * Returns whether the connection is waiting for its next request and should stay open when the
-     * idle timeout expires. Returns false if part of a request has already arrived. Also returns
-     * false if the connection's timeout has been changed, as the connection limiter does for excess
-     * connections.
+     * Returns whether the connection is waiting for its next request and should stay open when the idle timeout
+     * expires. Returns false if part of a request has already arrived. Also returns false if the connection's timeout
+     * has been changed, as the connection limiter does for excess connections.
      */
     private boolean isBetweenRequests(HttpConnection connection) {
         return connection.getParser().isIdle()
@@ -133,8 +120,7 @@ final class Http1Connections extends HttpConnectionFactory {
         for (int i = 0; i < value.length(); i++) {
             char c = value.charAt(i);
             if (!isAlphanumeric(c) && HOST_PUNCTUATION.indexOf(c) < 0) {
-                throw new HttpException.RuntimeException(
-                        HttpStatus.BAD_REQUEST_400, "malformed Host header");
+                throw new HttpException.RuntimeException(HttpStatus.BAD_REQUEST_400, "malformed Host header");
             }
         }
         return field instanceof HostPortHttpField parsed
@@ -145,8 +131,8 @@ final class Http1Connections extends HttpConnectionFactory {
     }
 
     /**
-     * A {@code Host} header field that reports its value as a single item. By default, Jetty would
-     * parse the value as a comma-separated list on every request.
+     * A {@code Host} header field that reports its value as a single item. By default, Jetty would parse the value as a
+     * comma-separated list on every request.
      */
     private static final class Host extends HostPortHttpField {
         Host(HostPort address) {

@@ -13,13 +13,11 @@ import org.eclipse.jetty.io.RetainableByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The accounting of the memory that an HTTP/2 connection holds outside of its requests. While a
- * client does not read, Jetty queues the client's window updates and the replies to its control
- * frames. Jetty's queues and tables never shrink, so a connection stays charged for their largest
- * size.
+ * The accounting of the memory that an HTTP/2 connection holds outside of its requests. While a client does not read,
+ * Jetty queues the client's window updates and the replies to its control frames. Jetty's queues and tables never
+ * shrink, so a connection stays charged for their largest size.
  *
- * <p>This class also replaces Jetty's rate limiter, which stores a timestamp for each frame. It is
- * thread-safe.
+ * <p>This class also replaces Jetty's rate limiter, which stores a timestamp for each frame. It is thread-safe.
  */
 final class Http2Backlog implements RateControl {
     /** The limit for control frames, which lets a client cancel all of its queries together. */
@@ -29,8 +27,8 @@ final class Http2Backlog implements RateControl {
     private static final int MAX_QUEUED_FRAMES = 10_000;
 
     /**
-     * The memory per stream or queued frame. It also covers a frame of the previous batch, which is
-     * still being written.
+     * The memory per stream or queued frame. It also covers a frame of the previous batch, which is still being
+     * written.
      */
     private static final int ENTRY_BYTES = 256;
 
@@ -97,9 +95,8 @@ final class Http2Backlog implements RateControl {
 
     void countWindowUpdate() {
         HTTP2Session current = Objects.requireNonNull(session);
-        boolean isWriting =
-                current.getEndPoint() instanceof AbstractEndPoint endPoint
-                        && endPoint.getWriteFlusher().isPending();
+        boolean isWriting = current.getEndPoint() instanceof AbstractEndPoint endPoint
+                && endPoint.getWriteFlusher().isPending();
         long written = current.getBytesWritten();
         synchronized (this) {
             windowUpdates = isWriting && written == writtenBytes ? windowUpdates + 1 : 0;

@@ -29,12 +29,12 @@ import org.eclipse.jetty.util.BufferUtil;
 import org.eclipse.jetty.util.Callback;
 
 /**
- * A factory for HTTP/2 connections on which everything that a client sends is counted, discarded or
- * rejected. Flow control is not enough, because it limits only the payload of DATA frames.
+ * A factory for HTTP/2 connections on which everything that a client sends is counted, discarded or rejected. Flow
+ * control is not enough, because it limits only the payload of DATA frames.
  *
  * <ul>
- *   <li>A DATA frame is copied, and charged to the connection until it is read or its stream
- *       closes. Jetty would keep a whole input buffer for each frame.
+ *   <li>A DATA frame is copied, and charged to the connection until it is read or its stream closes. Jetty would keep a
+ *       whole input buffer for each frame.
  *   <li>Trailers, unknown settings and the details of malformed requests are discarded.
  *   <li>{@link Http2Backlog} charges the connection's queues and incomplete headers.
  * </ul>
@@ -64,20 +64,13 @@ final class Http2Connections extends HTTP2ServerConnectionFactory {
     public Connection newConnection(Connector connector, EndPoint endPoint) {
         HttpConfiguration configuration = getHttpConfiguration();
         var backlog = new Http2Backlog(bytes -> memory.charge(endPoint.getConnection(), bytes));
-        var parser =
-                new ServerParser(
-                        backlog.headerBuffers(), configuration.getRequestHeaderSize(), backlog);
-        var generator =
-                new Generator(
-                        connector.getByteBufferPool(),
-                        isUseOutputDirectByteBuffers(),
-                        getMaxHeaderBlockFragment());
+        var parser = new ServerParser(backlog.headerBuffers(), configuration.getRequestHeaderSize(), backlog);
+        var generator = new Generator(
+                connector.getByteBufferPool(), isUseOutputDirectByteBuffers(), getMaxHeaderBlockFragment());
         generator
                 .getHpackEncoder()
                 .setMaxHeaderListSize(
-                        Math.max(
-                                configuration.getResponseHeaderSize(),
-                                configuration.getMaxResponseHeaderSize()));
+                        Math.max(configuration.getResponseHeaderSize(), configuration.getMaxResponseHeaderSize()));
         ServerSessionListener listener = new StreamListener(endPoint);
         var session =
                 new HTTP2ServerSession(
@@ -144,12 +137,7 @@ final class Http2Connections extends HTTP2ServerConnectionFactory {
                 HTTP2ServerSession session,
                 ServerSessionListener listener,
                 Http2Backlog backlog) {
-            super(
-                    connector,
-                    endPoint,
-                    Http2Connections.this.getHttpConfiguration(),
-                    session,
-                    listener);
+            super(connector, endPoint, Http2Connections.this.getHttpConfiguration(), session, listener);
             this.backlog = backlog;
         }
 
@@ -161,12 +149,8 @@ final class Http2Connections extends HTTP2ServerConnectionFactory {
                 onConnectionFailure(ErrorCode.STREAM_CLOSED_ERROR.code, "headers_after_end");
                 return;
             }
-            super.onHeaders(
-                    new HeadersFrame(
-                            frame.getStreamId(),
-                            withoutUncountedParts(frame.getMetaData()),
-                            null,
-                            frame.isEndStream()));
+            super.onHeaders(new HeadersFrame(
+                    frame.getStreamId(), withoutUncountedParts(frame.getMetaData()), null, frame.isEndStream()));
             backlog.update();
         }
 
@@ -195,10 +179,9 @@ final class Http2Connections extends HTTP2ServerConnectionFactory {
                 super.onData(frame);
                 return;
             }
-            UnreadData unread =
-                    stream.getAttribute(UNREAD_DATA_ATTRIBUTE) instanceof UnreadData existing
-                            ? existing
-                            : new UnreadData(this);
+            UnreadData unread = stream.getAttribute(UNREAD_DATA_ATTRIBUTE) instanceof UnreadData existing
+                    ? existing
+                    : new UnreadData(this);
             stream.setAttribute(UNREAD_DATA_ATTRIBUTE, unread);
             var data = new CopiedData(frame, unread);
             getSession().onData(data);
@@ -210,8 +193,8 @@ final class Http2Connections extends HTTP2ServerConnectionFactory {
     }
 
     /**
-     * The charge for one stream's DATA frames. It ends with the stream, because a reader that gives
-     * up does not release its current frame.
+     * The charge for one stream's DATA frames. It ends with the stream, because a reader that gives up does not release
+     * its current frame.
      */
     private final class UnreadData {
         private final Connection connection;
@@ -254,12 +237,8 @@ final class Http2Connections extends HTTP2ServerConnectionFactory {
         private final AtomicInteger references = new AtomicInteger(1);
 
         CopiedData(DataFrame frame, UnreadData unread) {
-            super(
-                    new DataFrame(
-                            frame.getStreamId(),
-                            BufferUtil.copy(frame.getByteBuffer()),
-                            frame.isEndStream(),
-                            frame.padding()));
+            super(new DataFrame(
+                    frame.getStreamId(), BufferUtil.copy(frame.getByteBuffer()), frame.isEndStream(), frame.padding()));
             this.unread = unread;
             bytes = DATA_FRAME_BYTES + frame().remaining();
             unread.charge(bytes);

@@ -33,10 +33,7 @@ public final class HttpListeners implements AutoCloseable {
     private static final int SELECTORS = 2;
     private static final int BACKLOG = 4096;
 
-    /**
-     * The idle timeout while a request or response is being transferred. It does not apply between
-     * requests.
-     */
+    /** The idle timeout while a request or response is being transferred. It does not apply between requests. */
     private static final long IDLE_TIMEOUT_MILLIS = 30_000;
 
     private static final int INPUT_BUFFER_BYTES = 8 << 10;
@@ -44,9 +41,9 @@ public final class HttpListeners implements AutoCloseable {
     private static final int MAX_HTTP2_HEADER_BYTES = 32 << 10;
 
     /**
-     * The idle time before the first TCP keepalive probe. The three keepalive values are Go's
-     * defaults, which Consul uses. Lower ones would end a blocking query during a short packet
-     * loss. Its client would not notice, because the reset is lost too.
+     * The idle time before the first TCP keepalive probe. The three keepalive values are Go's defaults, which Consul
+     * uses. Lower ones would end a blocking query during a short packet loss. Its client would not notice, because the
+     * reset is lost too.
      */
     private static final int KEEPALIVE_IDLE_SECONDS = 15;
 
@@ -72,8 +69,8 @@ public final class HttpListeners implements AutoCloseable {
     }
 
     /**
-     * Binds all configured TCP addresses. Port 0 selects a free port. The path of a Unix socket is
-     * only checked here; the socket is bound when the Jetty server starts.
+     * Binds all configured TCP addresses. Port 0 selects a free port. The path of a Unix socket is only checked here;
+     * the socket is bound when the Jetty server starts.
      *
      * @throws IOException if an address is in use or cannot be bound
      */
@@ -85,12 +82,7 @@ public final class HttpListeners implements AutoCloseable {
                         openSocket(Path.of(address.substring(UNIX.length())));
                         continue;
                     }
-                    plain.add(
-                            open(
-                                    "http",
-                                    address,
-                                    config.ports().http(),
-                                    new Http1Connections(http(), connections)));
+                    plain.add(open("http", address, config.ports().http(), new Http1Connections(http(), connections)));
                 }
             }
             if (!config.https().addresses().isEmpty()) {
@@ -120,16 +112,7 @@ public final class HttpListeners implements AutoCloseable {
             tls.addBean(handshakes);
             var detector = new PlainHttpRejector(tls);
             detector.addBean(handshakes);
-            secure.add(
-                    open(
-                            "https",
-                            address,
-                            config.ports().https(),
-                            detector,
-                            tls,
-                            alpn,
-                            http2,
-                            http));
+            secure.add(open("https", address, config.ports().https(), detector, tls, alpn, http2, http));
         }
     }
 
@@ -137,14 +120,12 @@ public final class HttpListeners implements AutoCloseable {
         HttpConfiguration configuration = http();
         // Use a lower header size limit than for HTTP/1.1, because a few compressed bytes can
         // expand to this size on each stream.
-        configuration.setRequestHeaderSize(
-                Math.min(configuration.getRequestHeaderSize(), MAX_HTTP2_HEADER_BYTES));
+        configuration.setRequestHeaderSize(Math.min(configuration.getRequestHeaderSize(), MAX_HTTP2_HEADER_BYTES));
         configuration.addCustomizer(new HostHeaderCustomizer());
         return new Http2Connections(configuration, connections);
     }
 
-    private ServerConnector open(
-            String protocol, String address, int port, ConnectionFactory... factories)
+    private ServerConnector open(String protocol, String address, int port, ConnectionFactory... factories)
             throws IOException {
         var connector = new TcpConnector(server, factories);
         connector.setHost(address);
@@ -163,12 +144,11 @@ public final class HttpListeners implements AutoCloseable {
     }
 
     private void openSocket(Path path) throws IOException {
-        var connector =
-                new UnixSocketConnector(
-                        server,
-                        new Http1Connections(http(), connections),
-                        path,
-                        config.http().unixSockets());
+        var connector = new UnixSocketConnector(
+                server,
+                new Http1Connections(http(), connections),
+                path,
+                config.http().unixSockets());
         connector.prepare();
         connector.addBean(connections);
         connector.setIdleTimeout(0);
@@ -222,12 +202,10 @@ public final class HttpListeners implements AutoCloseable {
     }
 
     /**
-     * A connector that schedules its connections fairly and uses TCP keepalive to detect dead
-     * peers.
+     * A connector that schedules its connections fairly and uses TCP keepalive to detect dead peers.
      *
-     * <p>After a response has been written, the connection normally resumes reading on the same
-     * thread. If a pipelined request is already buffered, the connection is queued instead, so that
-     * other clients are served first.
+     * <p>After a response has been written, the connection normally resumes reading on the same thread. If a pipelined
+     * request is already buffered, the connection is queued instead, so that other clients are served first.
      */
     private static final class TcpConnector extends ServerConnector {
         private final @Nullable Executor inlineExecutor;
@@ -252,8 +230,8 @@ public final class HttpListeners implements AutoCloseable {
         }
 
         /**
-         * Returns {@code inlineExecutor}, or the server's default executor if that field is not set
-         * yet. The superclass constructor calls this method before the field is initialized.
+         * Returns {@code inlineExecutor}, or the server's default executor if that field is not set yet. The superclass
+         * constructor calls this method before the field is initialized.
          */
         @Override
         public Executor getExecutor() {
@@ -261,21 +239,19 @@ public final class HttpListeners implements AutoCloseable {
         }
 
         @Override
-        protected SocketChannelEndPoint newEndPoint(
-                SocketChannel channel, ManagedSelector selector, SelectionKey key)
+        protected SocketChannelEndPoint newEndPoint(SocketChannel channel, ManagedSelector selector, SelectionKey key)
                 throws IOException {
             channel.setOption(StandardSocketOptions.SO_KEEPALIVE, true);
             channel.setOption(ExtendedSocketOptions.TCP_KEEPIDLE, KEEPALIVE_IDLE_SECONDS);
             channel.setOption(ExtendedSocketOptions.TCP_KEEPINTERVAL, KEEPALIVE_INTERVAL_SECONDS);
             channel.setOption(ExtendedSocketOptions.TCP_KEEPCOUNT, KEEPALIVE_PROBES);
-            var endPoint =
-                    new FairEndPoint(
-                            channel,
-                            selector,
-                            key,
-                            getScheduler(),
-                            queues.computeIfAbsent(selector, TcpConnector::newQueue),
-                            VirtualThreads.getVirtualThreadsExecutor(getServer().getThreadPool()));
+            var endPoint = new FairEndPoint(
+                    channel,
+                    selector,
+                    key,
+                    getScheduler(),
+                    queues.computeIfAbsent(selector, TcpConnector::newQueue),
+                    VirtualThreads.getVirtualThreadsExecutor(getServer().getThreadPool()));
             endPoint.setIdleTimeout(getIdleTimeout());
             return endPoint;
         }

@@ -23,18 +23,14 @@ final class HttpsCertificates {
     /**
      * Loads the certificate, the key and the CAs.
      *
-     * @throws IOException if a file is unreadable or invalid. The message names the setting and the
-     *     file.
+     * @throws IOException if a file is unreadable or invalid. The message names the setting and the file.
      */
     HttpsCertificates(Https config) throws IOException {
         loaded = config.files().load(TlsFiles.Trust.CA);
         // Only warn, because an expired certificate must not prevent the agent from restarting.
         loaded.validityError(Instant.now())
-                .ifPresent(problem ->
-                        log.warn(
-                                "HTTPS certificate is not valid, so clients may reject it: {}; {}",
-                                problem,
-                                RENEWAL_HINT));
+                .ifPresent(problem -> log.warn(
+                        "HTTPS certificate is not valid, so clients may reject it: {}; {}", problem, RENEWAL_HINT));
         configure(loaded, config, CipherSuites.enabled(loaded.context(), config.cipherSuites()));
     }
 
@@ -44,9 +40,7 @@ final class HttpsCertificates {
         factory.setRenegotiationAllowed(false);
         factory.setExcludeProtocols();
         factory.setIncludeProtocols(
-                config.onlyTls13()
-                        ? new String[] {"TLSv1.3"}
-                        : new String[] {"TLSv1.3", "TLSv1.2"});
+                config.onlyTls13() ? new String[] {"TLSv1.3"} : new String[] {"TLSv1.3", "TLSv1.2"});
         boolean usesDefaults = config.cipherSuites().isEmpty();
         factory.setExcludeCipherSuites(usesDefaults ? weakSuites : new String[0]);
         factory.setIncludeCipherSuites(usesDefaults ? new String[0] : suites);
@@ -61,8 +55,7 @@ final class HttpsCertificates {
     }
 
     /**
-     * Reloads the settings, the certificate, the key and the CAs, which then apply to new
-     * connections.
+     * Reloads the settings, the certificate, the key and the CAs, which then apply to new connections.
      *
      * @throws IOException if a file is invalid, in which case nothing changes
      */

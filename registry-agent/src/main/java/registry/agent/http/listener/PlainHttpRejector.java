@@ -8,10 +8,7 @@ import org.eclipse.jetty.server.DetectorConnectionFactory;
 import org.eclipse.jetty.server.SslConnectionFactory;
 import org.eclipse.jetty.util.Callback;
 
-/**
- * A protocol detector that responds to plain HTTP on the HTTPS port with the same error as Go's
- * server.
- */
+/** A protocol detector that responds to plain HTTP on the HTTPS port with the same error as Go's server. */
 final class PlainHttpRejector extends DetectorConnectionFactory {
     private static final byte[] RESPONSE =
             "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"

@@ -6,8 +6,8 @@ import org.eclipse.jetty.http.HttpCompliance;
 import org.eclipse.jetty.http.HttpParser;
 
 /**
- * An HTTP parser that accounts for the memory of request headers. Jetty's parser never shrinks its
- * buffers, so a connection stays charged for the largest headers that it has received.
+ * An HTTP parser that accounts for the memory of request headers. Jetty's parser never shrinks its buffers, so a
+ * connection stays charged for the largest headers that it has received.
  */
 final class RequestHeaderParser extends HttpParser {
 
@@ -29,10 +29,7 @@ final class RequestHeaderParser extends HttpParser {
      * @param connection adds bytes to the connection's size
      */
     RequestHeaderParser(
-            RequestHandler handler,
-            int maxHeaderBytes,
-            HttpCompliance compliance,
-            LongConsumer connection) {
+            RequestHandler handler, int maxHeaderBytes, HttpCompliance compliance, LongConsumer connection) {
         super(handler, maxHeaderBytes, compliance);
         this.connection = connection;
 

@@ -11,15 +11,11 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A queue that runs the I/O tasks of one selector in round-robin order by client. A client with
- * thousands of ready connections gets as many turns as a client with one. This class is
- * thread-safe.
+ * A queue that runs the I/O tasks of one selector in round-robin order by client. A client with thousands of ready
+ * connections gets as many turns as a client with one. This class is thread-safe.
  */
 final class RoundRobinQueue {
-    /**
-     * How long the queue keeps running tasks before it lets the selector poll for newly ready
-     * connections.
-     */
+    /** How long the queue keeps running tasks before it lets the selector poll for newly ready connections. */
     private static final long POLL_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
     private final Executor selector;
@@ -34,8 +30,7 @@ final class RoundRobinQueue {
     /**
      * Creates an empty queue.
      *
-     * @param selector an executor that runs tasks on the selector's thread when the selector is not
-     *     polling
+     * @param selector an executor that runs tasks on the selector's thread when the selector is not polling
      */
     RoundRobinQueue(Executor selector) {
         this.selector = selector;

@@ -23,10 +23,10 @@ import registry.common.limit.MemoryBudget;
  * A factory for TLS connections that limit the cost of a client's handshake messages.
  *
  * <ul>
- *   <li>A large handshake is charged to the connection. The JDK keeps objects for each entry of the
- *       lists in a ClientHello, and keeps some of them for the whole session.
- *   <li>A client that requests a key update but does not read is disconnected. The JDK would queue
- *       the replies, and Jetty would retry the write in a busy loop.
+ *   <li>A large handshake is charged to the connection. The JDK keeps objects for each entry of the lists in a
+ *       ClientHello, and keeps some of them for the whole session.
+ *   <li>A client that requests a key update but does not read is disconnected. The JDK would queue the replies, and
+ *       Jetty would retry the write in a busy loop.
  * </ul>
  */
 final class TlsConnections extends SslConnectionFactory {
@@ -44,8 +44,7 @@ final class TlsConnections extends SslConnectionFactory {
     }
 
     @Override
-    protected SslConnection newSslConnection(
-            Connector connector, EndPoint endPoint, SSLEngine engine) {
+    protected SslConnection newSslConnection(Connector connector, EndPoint endPoint, SSLEngine engine) {
         return new TlsConnection(connector, endPoint, engine);
     }
 
@@ -74,20 +73,17 @@ final class TlsConnections extends SslConnectionFactory {
         }
 
         @Override
-        protected SSLEngineResult unwrap(SSLEngine engine, ByteBuffer input, ByteBuffer output)
-                throws SSLException {
-            boolean isHandshake =
-                    input.hasRemaining() && input.get(input.position()) == HANDSHAKE_RECORD;
+        protected SSLEngineResult unwrap(SSLEngine engine, ByteBuffer input, ByteBuffer output) throws SSLException {
+            boolean isHandshake = input.hasRemaining() && input.get(input.position()) == HANDSHAKE_RECORD;
             SSLEngineResult result = super.unwrap(engine, input, output);
             if (isHandshake) {
                 excessBytes.addAndGet(result.bytesConsumed());
             }
             // After application data, NEED_WRAP means that the JDK has started a key update itself.
-            needsReply =
-                    result.getStatus() == SSLEngineResult.Status.OK
-                            && result.bytesProduced() == 0
-                            && result.getHandshakeStatus() == NEED_WRAP
-                            && engine.getHandshakeSession() == null;
+            needsReply = result.getStatus() == SSLEngineResult.Status.OK
+                    && result.bytesProduced() == 0
+                    && result.getHandshakeStatus() == NEED_WRAP
+                    && engine.getHandshakeSession() == null;
             return result;
         }
 

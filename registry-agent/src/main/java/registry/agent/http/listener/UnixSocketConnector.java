@@ -35,20 +35,18 @@ final class UnixSocketConnector extends UnixDomainServerConnector {
     }
 
     /**
-     * Verifies that the path can be bound, and removes a stale socket left by a killed agent. A
-     * socket in use or a regular file is never removed.
+     * Verifies that the path can be bound, and removes a stale socket left by a killed agent. A socket in use or a
+     * regular file is never removed.
      *
-     * @throws IOException if the path cannot be bound, or the configured user or group does not
-     *     exist
+     * @throws IOException if the path cannot be bound, or the configured user or group does not exist
      */
     void prepare() throws IOException {
         Path path = getUnixDomainPath();
         findOwner(path.getFileSystem().getUserPrincipalLookupService());
         int length = path.toString().getBytes(StandardCharsets.UTF_8).length;
         if (length > MAX_UNIX_DOMAIN_PATH_LENGTH) {
-            throw listenError(
-                    "the path is %d bytes long, but a socket path is limited to %d bytes"
-                            .formatted(length, MAX_UNIX_DOMAIN_PATH_LENGTH));
+            throw listenError("the path is %d bytes long, but a socket path is limited to %d bytes"
+                    .formatted(length, MAX_UNIX_DOMAIN_PATH_LENGTH));
         }
         Path directory = path.toAbsolutePath().getParent();
         if (directory != null && !Files.isDirectory(directory)) {
@@ -61,13 +59,11 @@ final class UnixSocketConnector extends UnixDomainServerConnector {
             return;
         }
         if (!Files.readAttributes(path, BasicFileAttributes.class).isOther()) {
-            throw listenError(
-                    "the path exists and is not a socket; move the file or choose another path");
+            throw listenError("the path exists and is not a socket; move the file or choose another path");
         }
         if (isInUse(path)) {
             throw listenError(
-                    "another process is listening on this socket; stop that process or choose "
-                            + "another path");
+                    "another process is listening on this socket; stop that process or choose " + "another path");
         }
         Files.delete(path);
     }

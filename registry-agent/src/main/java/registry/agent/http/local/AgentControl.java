@@ -19,25 +19,24 @@ public interface AgentControl {
     List<String> reload();
 
     /**
-     * Leaves the cluster gracefully and blocks until the leave is complete. Shutdown then waits up
-     * to two seconds for the calling thread to end, so the caller can still write a response.
+     * Leaves the cluster gracefully and blocks until the leave is complete. Shutdown then waits up to two seconds for
+     * the calling thread to end, so the caller can still write a response.
      */
     void leave();
 
     /**
-     * Returns the agent's statistics, grouped by section. They appear in the output of {@code
-     * registry info} and in the {@code Stats} field of {@code /v1/agent/self}.
+     * Returns the agent's statistics, grouped by section. They appear in the output of {@code registry info} and in the
+     * {@code Stats} field of {@code /v1/agent/self}.
      */
     SortedMap<String, SortedMap<String, String>> stats();
 
     /**
      * Subscribes to the agent's log until the returned handle is closed.
      *
-     * @param level {@code trace}, {@code debug}, {@code info}, {@code warn} or {@code err}; may be
-     *     more verbose than the agent's log level
+     * @param level {@code trace}, {@code debug}, {@code info}, {@code warn} or {@code err}; may be more verbose than
+     *     the agent's log level
      * @param json whether to format lines as with {@code log_json}
-     * @param lines the consumer of the lines. It runs on the thread that logs a line, and must not
-     *     block or log.
+     * @param lines the consumer of the lines. It runs on the thread that logs a line, and must not block or log.
      */
     Closeable tapLog(String level, boolean json, Consumer<String> lines);
 

@@ -9,15 +9,12 @@ import registry.agent.metrics.Metrics;
 import registry.common.acl.Resource;
 import registry.rpc.ApiResponse;
 
-/**
- * The {@code /v1/agent/metrics} and {@code /v1/agent/host} endpoints, compatible with Consul 1.9.8.
- */
+/** The {@code /v1/agent/metrics} and {@code /v1/agent/host} endpoints, compatible with Consul 1.9.8. */
 record AgentMetricsRoutes(Metrics metrics) {
     private static final String PROMETHEUS = "text/plain; version=0.0.4; charset=utf-8";
 
     void addTo(RouteTable.Builder table) {
-        table.with(RequiredPermission.read(Resource.AGENT))
-                .add("GET", "/v1/agent/metrics", this::metrics);
+        table.with(RequiredPermission.read(Resource.AGENT)).add("GET", "/v1/agent/metrics", this::metrics);
         table.with(RequiredPermission.read(Resource.OPERATOR))
                 .add("GET", "/v1/agent/host", r -> ApiResponse.json(r, HostInfo.collect()));
     }
@@ -27,11 +24,8 @@ record AgentMetricsRoutes(Metrics metrics) {
         if (request.query().first("format").equals("prometheus")
                 || (accept != null && accept.startsWith("application/openmetrics-text"))) {
             return metrics.isPrometheusEnabled()
-                    ? ApiResponse.json(metrics.prometheus().getBytes(UTF_8))
-                            .withContentType(PROMETHEUS)
-                    : ApiResponse.text(
-                            415,
-                            "Prometheus is not enabled since its retention time is not positive");
+                    ? ApiResponse.json(metrics.prometheus().getBytes(UTF_8)).withContentType(PROMETHEUS)
+                    : ApiResponse.text(415, "Prometheus is not enabled since its retention time is not positive");
         }
         return ApiResponse.json(request, metrics.report());
     }

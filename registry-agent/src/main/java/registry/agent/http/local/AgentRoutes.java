@@ -27,19 +27,14 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.members.AgentNodeEndpoint;
 
-/**
- * The {@code /v1/agent} endpoints for agent information, membership and lifecycle, compatible with
- * Consul 1.9.8.
- */
-record AgentRoutes(
-        AgentConfig config, ServerClient servers, Membership membership, AgentControl control) {
+/** The {@code /v1/agent} endpoints for agent information, membership and lifecycle, compatible with Consul 1.9.8. */
+record AgentRoutes(AgentConfig config, ServerClient servers, Membership membership, AgentControl control) {
     void addTo(RouteTable.Builder table) {
         table.with(RequiredPermission.NONE).add("GET", "/v1/agent/version", AgentRoutes::version);
         table.with(RequiredPermission.HANDLER).add("GET", "/v1/agent/members", this::members);
         table.with(RequiredPermission.read(Resource.AGENT))
                 .add("GET", "/v1/agent/self", request -> ApiResponse.json(request, self()));
-        table.with(RequiredPermission.write(Resource.OPERATOR))
-                .add("PUT", "/v1/agent/force-leave/", this::forceLeave);
+        table.with(RequiredPermission.write(Resource.OPERATOR)).add("PUT", "/v1/agent/force-leave/", this::forceLeave);
         RouteTable.Builder writeRoutes = table.with(RequiredPermission.write(Resource.AGENT));
         writeRoutes.add("PUT", "/v1/agent/join/", this::join);
         writeRoutes.add(
@@ -50,16 +45,11 @@ record AgentRoutes(
                     return ApiResponse.empty(200);
                 },
                 RouteFlag.STOPS_AGENT);
-        writeRoutes.add(
-                "PUT",
-                "/v1/agent/reload",
-                request -> {
-                    String keys = String.join(",", control.reload());
-                    ApiResponse response = ApiResponse.empty(200);
-                    return keys.isEmpty()
-                            ? response
-                            : response.with("X-Registry-Restart-Required", keys);
-                });
+        writeRoutes.add("PUT", "/v1/agent/reload", request -> {
+            String keys = String.join(",", control.reload());
+            ApiResponse response = ApiResponse.empty(200);
+            return keys.isEmpty() ? response : response.with("X-Registry-Restart-Required", keys);
+        });
     }
 
     /** Returns the datacenter from which this agent replicates ACLs, or else its own. */
@@ -106,9 +96,7 @@ record AgentRoutes(
         debug.put("GRPCTLSPort", -1);
         debug.put("HTTPAddrs", urls(config.http().addresses(), ports.http(), "tcp"));
         debug.put("PrimaryDatacenter", primaryDatacenter());
-        debug.put(
-                "SerfAdvertiseAddrLAN",
-                url("tcp", config.addresses().advertise(), ports.serfLan()));
+        debug.put("SerfAdvertiseAddrLAN", url("tcp", config.addresses().advertise(), ports.serfLan()));
         debug.put("SerfBindAddrLAN", url("tcp", config.addresses().bind(), ports.serfLan()));
         debug.put("Datacenter", config.node().datacenter());
         debug.put("NodeName", config.node().name());
@@ -130,18 +118,13 @@ record AgentRoutes(
         return debug;
     }
 
-    /**
-     * Returns the telemetry settings, which Netdata uses to decide whether and how to scrape
-     * Prometheus metrics.
-     */
+    /** Returns the telemetry settings, which Netdata uses to decide whether and how to scrape Prometheus metrics. */
     private SortedMap<String, Object> telemetry() {
         AgentConfig.Telemetry settings = config.telemetry();
         var telemetry = new TreeMap<String, Object>();
         telemetry.put("DisableHostname", settings.host().isEmpty());
         telemetry.put("MetricsPrefix", settings.prefix());
-        telemetry.put(
-                "PrometheusOpts",
-                Map.of("Expiration", GoDuration.format(settings.prometheusRetention())));
+        telemetry.put("PrometheusOpts", Map.of("Expiration", GoDuration.format(settings.prometheusRetention())));
         return telemetry;
     }
 
@@ -177,45 +160,32 @@ record AgentRoutes(
             throw ApiException.badRequest("Cannot provide a segment with wan=true");
         }
         if (!segment.isEmpty() && !segment.equals("_all")) {
-            throw ApiException.rejected(
-                    "Network segments are not supported in this version of Consul");
+            throw ApiException.rejected("Network segments are not supported in this version of Consul");
         }
         if (wan && !config.node().server()) {
             return ApiResponse.json(request, null);
         }
         Authorizer caller = request.authorizer();
-        List<Member> members =
-                Stream.concat(
-                                membership.members().stream(),
-                                wan ? control.wanMembers().stream() : Stream.empty())
-                        .filter(member ->
-                                caller.allows(Permission.read(Resource.NODE, member.name())))
-                        .toList();
+        List<Member> members = Stream.concat(
+                        membership.members().stream(), wan ? control.wanMembers().stream() : Stream.empty())
+                .filter(member -> caller.allows(Permission.read(Resource.NODE, member.name())))
+                .toList();
 
-        List<Member> poolMembers =
-                wan
-                        ? members.stream()
-                                .filter(member -> "consul".equals(member.tags().get("role")))
-                                .map(AgentRoutes::wanMember)
-                                .toList()
-                        : members;
+        List<Member> poolMembers = wan
+                ? members.stream()
+                        .filter(member -> "consul".equals(member.tags().get("role")))
+                        .map(AgentRoutes::wanMember)
+                        .toList()
+                : members;
         return request.respondFiltered(
                 Member.class, filter -> poolMembers.stream().filter(filter).toList());
     }
 
-    /**
-     * Converts a server to a WAN member, which is named {@code NODE.DATACENTER} and has the WAN
-     * gossip port.
-     */
+    /** Converts a server to a WAN member, which is named {@code NODE.DATACENTER} and has the WAN gossip port. */
     private static Member wanMember(Member server) {
         var tags = new TreeMap<>(server.tags());
         tags.remove(Member.WAN_PORT_TAG);
-        return Member.of(
-                server.name() + "." + tags.get("dc"),
-                server.addr(),
-                server.wanPort(),
-                tags,
-                server.status());
+        return Member.of(server.name() + "." + tags.get("dc"), server.addr(), server.wanPort(), tags, server.status());
     }
 
     private ApiResponse join(ApiRequest request) {
@@ -241,11 +211,10 @@ record AgentRoutes(
                     "The wan parameter is not supported; remove the server from retry_join_wan instead");
         }
         String node = request.rest();
-        Member member =
-                membership.members().stream()
-                        .filter(each -> each.name().equalsIgnoreCase(node))
-                        .findAny()
-                        .orElse(null);
+        Member member = membership.members().stream()
+                .filter(each -> each.name().equalsIgnoreCase(node))
+                .findAny()
+                .orElse(null);
         boolean hasAcls = request.isAclEnabled();
         if (member == null && hasAcls && removeProtectedNode(request, false)) {
             return ApiResponse.empty(200);
@@ -258,13 +227,9 @@ record AgentRoutes(
         return ApiResponse.empty(200);
     }
 
-    private boolean removeProtectedNode(ApiRequest request, boolean hasFailed)
-            throws InterruptedException {
-        var removal =
-                ServerRequest.of(
-                        AgentNodeEndpoint.FORCE_LEAVE,
-                        request.rest(),
-                        hasFailed ? Map.of("failed", List.of("")) : Map.of());
+    private boolean removeProtectedNode(ApiRequest request, boolean hasFailed) throws InterruptedException {
+        var removal = ServerRequest.of(
+                AgentNodeEndpoint.FORCE_LEAVE, request.rest(), hasFailed ? Map.of("failed", List.of("")) : Map.of());
         return Json.read(servers.call(removal.withToken(request.token())).body(), Boolean.class);
     }
 

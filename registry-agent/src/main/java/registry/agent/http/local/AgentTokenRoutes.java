@@ -24,13 +24,12 @@ import registry.rpc.ServerRequest;
 import registry.server.acl.AclEndpoint;
 
 /**
- * The endpoints that set this agent's ACL tokens and list recent ACL denials. The token endpoints
- * are compatible with Consul 1.9.8.
+ * The endpoints that set this agent's ACL tokens and list recent ACL denials. The token endpoints are compatible with
+ * Consul 1.9.8.
  */
 record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens, LocalState local) {
     void addTo(RouteTable.Builder table) {
-        table.with(RequiredPermission.write(Resource.AGENT))
-                .add("PUT", "/v1/agent/token/", this::set);
+        table.with(RequiredPermission.write(Resource.AGENT)).add("PUT", "/v1/agent/token/", this::set);
         table.with(RequiredPermission.SERVERS).add("GET", "/v1/acl/denials", this::denials);
     }
 
@@ -51,25 +50,20 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens, LocalStat
             tokens.set(type, secret);
         } catch (IOException e) {
             throw new ApiException(
-                    ApiException.Kind.INTERNAL,
-                    "failed to persist the token: " + DurableFiles.explain(e),
-                    e);
+                    ApiException.Kind.INTERNAL, "failed to persist the token: " + DurableFiles.explain(e), e);
         }
         local.onTokenChanged();
         return ApiResponse.empty(200);
     }
 
     /**
-     * Returns the ACL denials that the leader and this agent have recorded. The list also includes
-     * requests that were allowed only because the default policy is {@code warn}.
+     * Returns the ACL denials that the leader and this agent have recorded. The list also includes requests that were
+     * allowed only because the default policy is {@code warn}.
      */
     private ApiResponse denials(ApiRequest request) throws InterruptedException {
         var all = new LinkedHashMap<List<String>, AclDenial>();
-        Stream.concat(
-                        Stream.of(Json.read(query(AclEndpoint.DENIALS), AclDenial[].class)),
-                        AclDenials.all().stream())
-                .forEach(denial ->
-                        all.putIfAbsent(List.of(denial.accessorId(), denial.rule()), denial));
+        Stream.concat(Stream.of(Json.read(query(AclEndpoint.DENIALS), AclDenial[].class)), AclDenials.all().stream())
+                .forEach(denial -> all.putIfAbsent(List.of(denial.accessorId(), denial.rule()), denial));
         return ApiResponse.json(request, all.values());
     }
 }

@@ -27,18 +27,14 @@ import registry.common.filter.BoundedRegex;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 
-/**
- * The {@code /v1/event} endpoints for user events, which are gossiped to all nodes. Compatible with
- * Consul 1.9.8.
- */
+/** The {@code /v1/event} endpoints for user events, which are gossiped to all nodes. Compatible with Consul 1.9.8. */
 record EventRoutes(AgentConfig config, Membership membership, LocalState local) {
     private static final int MAX_BYTES = 512;
     private static final Duration DEFAULT_WAIT_TIME = Duration.ofMinutes(10);
 
     /**
-     * Returns whether the event's filters match this node and its services. Returns false for an
-     * invalid event. Received events must be validated here, because any member can broadcast an
-     * event without using the HTTP API.
+     * Returns whether the event's filters match this node and its services. Returns false for an invalid event.
+     * Received events must be validated here, because any member can broadcast an event without using the HTTP API.
      */
     static boolean matchesFilters(UserEvent event, String node, Collection<AgentService> services) {
         try {
@@ -51,13 +47,10 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
                 return true;
             }
             Predicate<String> name = matcher(event.serviceFilter());
-            Stream<AgentService> matchingServices =
-                    services.stream().filter(service -> name.test(service.service()));
+            Stream<AgentService> matchingServices = services.stream().filter(service -> name.test(service.service()));
             return event.tagFilter().isEmpty()
                     ? matchingServices.findAny().isPresent()
-                    : anyMatches(
-                            event.tagFilter(),
-                            matchingServices.flatMap(service -> service.tags().stream()));
+                    : anyMatches(event.tagFilter(), matchingServices.flatMap(service -> service.tags().stream()));
         } catch (PatternSyntaxException | IllegalArgumentException | ApiException e) {
             return false; // The event is invalid, or its filter is unsupported or too expensive.
         }
@@ -82,12 +75,10 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
     void addTo(RouteTable.Builder table) {
         membership
                 .events()
-                .setFilter(event ->
-                        matchesFilters(event, config.node().name(), local.services().values()));
-        table.with(RequiredPermission.HANDLER, RouteFlag.DATACENTER)
-                .add("PUT", "/v1/event/fire/", this::fire);
-        table.with(RequiredPermission.HANDLER)
-                .add("GET", "/v1/event/list", this::list, RouteFlag.WAITS);
+                .setFilter(event -> matchesFilters(
+                        event, config.node().name(), local.services().values()));
+        table.with(RequiredPermission.HANDLER, RouteFlag.DATACENTER).add("PUT", "/v1/event/fire/", this::fire);
+        table.with(RequiredPermission.HANDLER).add("GET", "/v1/event/list", this::list, RouteFlag.WAITS);
     }
 
     private ApiResponse fire(ApiRequest request) {
@@ -98,16 +89,15 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
         request.authorizer().require(Permission.write(Resource.EVENT, name));
         QueryString query = request.query();
         byte[] payload = request.body().length == 0 ? null : request.body();
-        var event =
-                new UserEvent(
-                        UUID.randomUUID().toString(),
-                        name,
-                        payload,
-                        validateRegex("node", query.first("node")),
-                        validateRegex("service", query.first("service")),
-                        validateRegex("tag", query.first("tag")),
-                        1,
-                        0);
+        var event = new UserEvent(
+                UUID.randomUUID().toString(),
+                name,
+                payload,
+                validateRegex("node", query.first("node")),
+                validateRegex("service", query.first("service")),
+                validateRegex("tag", query.first("tag")),
+                1,
+                0);
         if (!event.tagFilter().isEmpty() && event.serviceFilter().isEmpty()) {
             throw ApiException.rejected("Cannot provide tag filter without service filter");
         }
@@ -118,12 +108,10 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
 
     private static void requireSize(UserEvent event) {
         byte[] payload = event.payload();
-        int filters =
-                event.nodeFilter().length()
-                        + event.serviceFilter().length()
-                        + event.tagFilter().length();
-        if (filters > MAX_BYTES
-                || event.name().length() + (payload == null ? 0 : payload.length) > MAX_BYTES) {
+        int filters = event.nodeFilter().length()
+                + event.serviceFilter().length()
+                + event.tagFilter().length();
+        if (filters > MAX_BYTES || event.name().length() + (payload == null ? 0 : payload.length) > MAX_BYTES) {
             throw ApiException.rejected(
                     "1 error occurred:\n\t* error broadcasting event to segment \"\": user event exceeds configured limit of 512 bytes before encoding\n\n");
         }
@@ -134,15 +122,14 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
             BoundedRegex.compile(filter);
             return filter;
         } catch (PatternSyntaxException e) {
-            throw ApiException.rejected(
-                    "Invalid %s filter: error parsing regexp: %s: `%s`"
-                            .formatted(filterType, e.getDescription(), e.getPattern()));
+            throw ApiException.rejected("Invalid %s filter: error parsing regexp: %s: `%s`"
+                    .formatted(filterType, e.getDescription(), e.getPattern()));
         }
     }
 
     /**
-     * Lists events. If the {@code index} parameter equals the current index of the list, blocks
-     * until that index changes or the wait time elapses.
+     * Lists events. If the {@code index} parameter equals the current index of the list, blocks until that index
+     * changes or the wait time elapses.
      */
     private ApiResponse list(ApiRequest request) {
         ReadOptions options = ReadOptions.of(request, config.queries(), false);
@@ -154,7 +141,9 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
                     () -> !clientIndex.equals(index(matching(request))),
                     options.maxWait().isZero()
                             ? ReadOptions.waitTimeWithJitter(
-                                    requestedWait, DEFAULT_WAIT_TIME, config.queries().maxTime())
+                                    requestedWait,
+                                    DEFAULT_WAIT_TIME,
+                                    config.queries().maxTime())
                             : options.maxWait());
         }
         List<UserEvent> events = matching(request);
@@ -172,15 +161,14 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
     }
 
     /**
-     * Returns the index of an event list: the XOR of the two halves of the last event's ID, or 1 if
-     * the list is empty. The index is not monotonic.
+     * Returns the index of an event list: the XOR of the two halves of the last event's ID, or 1 if the list is empty.
+     * The index is not monotonic.
      */
     private static String index(List<UserEvent> events) {
         if (events.isEmpty()) {
             return "1";
         }
         UUID last = UUID.fromString(events.getLast().id());
-        return Long.toUnsignedString(
-                last.getMostSignificantBits() ^ last.getLeastSignificantBits());
+        return Long.toUnsignedString(last.getMostSignificantBits() ^ last.getLeastSignificantBits());
     }
 }

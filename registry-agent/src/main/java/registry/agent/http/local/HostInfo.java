@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 import registry.common.os.TextFiles;
 
 /**
- * The builder of the {@code /v1/agent/host} response. Most values are read from Linux's {@code
- * /proc}. Field names match Consul's. Unknown values are 0 or empty.
+ * The builder of the {@code /v1/agent/host} response. Most values are read from Linux's {@code /proc}. Field names
+ * match Consul's. Unknown values are 0 or empty.
  */
 final class HostInfo {
     private static final Path PROC = Path.of("/proc");
@@ -32,15 +32,14 @@ final class HostInfo {
                     + " hugePagesTotal hugePagesFree hugePageSize";
 
     /** The {@code /proc/cpuinfo} key for each of Consul's string-valued CPU fields. */
-    private static final Map<String, String> CPU_STRING_FIELDS =
-            Map.of(
-                    "vendorId", "vendor_id",
-                    "family", "cpu family",
-                    "model", "model",
-                    "physicalId", "physical id",
-                    "coreId", "core id",
-                    "modelName", "model name",
-                    "microcode", "microcode");
+    private static final Map<String, String> CPU_STRING_FIELDS = Map.of(
+            "vendorId", "vendor_id",
+            "family", "cpu family",
+            "model", "model",
+            "physicalId", "physical id",
+            "coreId", "core id",
+            "modelName", "model name",
+            "microcode", "microcode");
 
     /** The response body. */
     record Report(
@@ -56,12 +55,7 @@ final class HostInfo {
     static Report collect() throws IOException {
         Instant now = Instant.now();
         return new Report(
-                memory(),
-                processors(),
-                host(),
-                disk(),
-                now.getEpochSecond() * 1_000_000_000L + now.getNano(),
-                null);
+                memory(), processors(), host(), disk(), now.getEpochSecond() * 1_000_000_000L + now.getNano(), null);
     }
 
     private static Map<String, Object> memory() {
@@ -91,8 +85,7 @@ final class HostInfo {
                 continue;
             }
             var cpu = new LinkedHashMap<String, Object>();
-            CPU_STRING_FIELDS.forEach(
-                    (name, kernelKey) -> cpu.put(name, info.getOrDefault(kernelKey, "")));
+            CPU_STRING_FIELDS.forEach((name, kernelKey) -> cpu.put(name, info.getOrDefault(kernelKey, "")));
             cpu.put("cpu", number(info.get("processor")));
             cpu.put("stepping", number(info.get("stepping")));
             cpu.put("cores", 1);
@@ -120,9 +113,7 @@ final class HostInfo {
         host.put("kernelVersion", System.getProperty("os.version", ""));
         host.put(
                 "kernelArch",
-                System.getProperty("os.arch", "").equals("amd64")
-                        ? "x86_64"
-                        : System.getProperty("os.arch", ""));
+                System.getProperty("os.arch", "").equals("amd64") ? "x86_64" : System.getProperty("os.arch", ""));
         host.put("virtualizationSystem", "");
         host.put("virtualizationRole", "");
         host.put("hostId", hostId(Path.of("/")));
@@ -130,15 +121,11 @@ final class HostInfo {
     }
 
     /**
-     * Returns the same host ID as Consul. The first choice is the firmware's UUID, but only root
-     * can read it. The second choice is the machine ID. The boot ID is the last resort, because it
-     * changes with every boot.
+     * Returns the same host ID as Consul. The first choice is the firmware's UUID, but only root can read it. The
+     * second choice is the machine ID. The boot ID is the last resort, because it changes with every boot.
      */
     static String hostId(Path root) {
-        return Stream.of(
-                        "sys/class/dmi/id/product_uuid",
-                        "etc/machine-id",
-                        "proc/sys/kernel/random/boot_id")
+        return Stream.of("sys/class/dmi/id/product_uuid", "etc/machine-id", "proc/sys/kernel/random/boot_id")
                 .flatMap(file -> TextFiles.lines(root.resolve(file)).stream())
                 .map(line -> line.strip().replace("-", "").toLowerCase(Locale.ROOT))
                 .filter(digits -> digits.matches("[0-9a-f]{32}"))
@@ -149,8 +136,8 @@ final class HostInfo {
 
     private static long processes() throws IOException {
         try (var entries = Files.list(PROC)) {
-            return entries.filter(
-                            entry -> Character.isDigit(entry.getFileName().toString().charAt(0)))
+            return entries.filter(entry ->
+                            Character.isDigit(entry.getFileName().toString().charAt(0)))
                     .count();
         }
     }
@@ -187,8 +174,8 @@ final class HostInfo {
     }
 
     /**
-     * Returns a {@code /proc/meminfo} value. A size in kB is converted to bytes, and a page count
-     * is returned unchanged.
+     * Returns a {@code /proc/meminfo} value. A size in kB is converted to bytes, and a page count is returned
+     * unchanged.
      */
     private static long bytes(Map<String, String> info, String name) {
         String text = info.getOrDefault(name, "");
@@ -219,7 +206,9 @@ final class HostInfo {
         for (String line : text.split("\n", -1)) {
             int colon = line.indexOf(':');
             if (colon > 0) {
-                pairs.put(line.substring(0, colon).strip(), line.substring(colon + 1).strip());
+                pairs.put(
+                        line.substring(0, colon).strip(),
+                        line.substring(colon + 1).strip());
             }
         }
         return pairs;

@@ -19,9 +19,9 @@ import registry.common.acl.Resource;
 import registry.rpc.ApiResponse;
 
 /**
- * The {@code /v1/operator/keyring} endpoints for the gossip encryption keys, compatible with Consul
- * 1.9.8. There is no separate WAN keyring. For compatibility, responses include a WAN pool that
- * consists of the LAN pool's servers and has the same keys, unless their WAN ports are disabled.
+ * The {@code /v1/operator/keyring} endpoints for the gossip encryption keys, compatible with Consul 1.9.8. There is no
+ * separate WAN keyring. For compatibility, responses include a WAN pool that consists of the LAN pool's servers and has
+ * the same keys, unless their WAN ports are disabled.
  */
 record KeyringRoutes(Membership membership, String datacenter) {
     private static final String PATH = "/v1/operator/keyring";
@@ -40,18 +40,12 @@ record KeyringRoutes(Membership membership, String datacenter) {
         int servers = Math.min(countServers(), report.nodes());
         KeyringPool lan = pool(false, report.nodes(), report);
         return ApiResponse.json(
-                request,
-                membership.hasWanPool() ? List.of(pool(true, servers, report), lan) : List.of(lan));
+                request, membership.hasWanPool() ? List.of(pool(true, servers, report), lan) : List.of(lan));
     }
 
     private KeyringPool pool(boolean wan, int nodes, KeyringReport report) {
         return new KeyringPool(
-                wan,
-                datacenter,
-                "",
-                capCounts(nodes, report.keys()),
-                capCounts(nodes, report.primaryKeys()),
-                nodes);
+                wan, datacenter, "", capCounts(nodes, report.keys()), capCounts(nodes, report.primaryKeys()), nodes);
     }
 
     private ApiResponse change(ApiRequest request, KeyringOp op) {
@@ -64,8 +58,7 @@ record KeyringRoutes(Membership membership, String datacenter) {
     private static void checkRelayFactor(ApiRequest request) {
         String factor = request.query().first("relay-factor");
         if (!factor.matches("[0-5]?")) {
-            throw ApiException.badRequest(
-                    "Bad request: Invalid relay-factor: \"" + factor + "\", expected 0 to 5");
+            throw ApiException.badRequest("Bad request: Invalid relay-factor: \"" + factor + "\", expected 0 to 5");
         }
     }
 
@@ -76,8 +69,7 @@ record KeyringRoutes(Membership membership, String datacenter) {
         }
         @Nullable Boolean localOnly = GoBool.parse(text);
         if (localOnly == null) {
-            throw ApiException.badRequest(
-                    "Bad request: Invalid local-only: \"" + text + "\", expected true or false");
+            throw ApiException.badRequest("Bad request: Invalid local-only: \"" + text + "\", expected true or false");
         }
         return localOnly;
     }
@@ -85,29 +77,26 @@ record KeyringRoutes(Membership membership, String datacenter) {
     /**
      * Runs a keyring operation on the members.
      *
-     * @throws ApiException if the operation fails on any node. The message lists those nodes; the
-     *     other nodes have applied the change.
+     * @throws ApiException if the operation fails on any node. The message lists those nodes; the other nodes have
+     *     applied the change.
      */
     private KeyringReport run(KeyringOp op, String key, boolean localOnly) {
         KeyringReport report = membership.keyring(op, key, localOnly);
         if (report.errors().isEmpty()) {
             return report;
         }
-        throw ApiException.rejected(
-                "%d of %d nodes reported failure: %s"
-                        .formatted(report.errors().size(), report.nodes(), report.errors()));
+        throw ApiException.rejected("%d of %d nodes reported failure: %s"
+                .formatted(report.errors().size(), report.nodes(), report.errors()));
     }
 
     private int countServers() {
-        return (int)
-                membership.members().stream()
-                        .filter(member -> member.status() == Member.ALIVE)
-                        .filter(member -> "consul".equals(member.tags().get("role")))
-                        .count();
+        return (int) membership.members().stream()
+                .filter(member -> member.status() == Member.ALIVE)
+                .filter(member -> "consul".equals(member.tags().get("role")))
+                .count();
     }
 
-    private static SortedMap<String, Integer> capCounts(
-            int nodes, SortedMap<String, Integer> keys) {
+    private static SortedMap<String, Integer> capCounts(int nodes, SortedMap<String, Integer> keys) {
         var capped = new TreeMap<>(keys);
         capped.replaceAll((key, count) -> Math.min(nodes, count));
         return capped;

@@ -11,9 +11,8 @@ final class LocalStateWatcher {
     private LocalStateWatcher() {}
 
     /**
-     * Blocks until {@code changed} returns true, the timeout elapses, or the thread is interrupted.
-     * On an interrupt, the method returns normally, because a client that has only half-closed its
-     * connection still expects a response.
+     * Blocks until {@code changed} returns true, the timeout elapses, or the thread is interrupted. On an interrupt,
+     * the method returns normally, because a client that has only half-closed its connection still expects a response.
      *
      * @param watch registers a listener for relevant changes and returns an action that removes it
      */
@@ -27,8 +26,7 @@ final class LocalStateWatcher {
         try {
             // Check again after registering, in case a change happened in between.
             while (!changed.getAsBoolean()
-                    && changes.tryAcquire(
-                            deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS)) {
+                    && changes.tryAcquire(deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS)) {
                 changes.drainPermits();
             }
         } catch (InterruptedException e) {

@@ -10,9 +10,8 @@ import java.util.Deque;
 import registry.agent.log.AgentLog;
 
 /**
- * A bounded buffer of log lines for one client, so that a slow client cannot block logging or
- * exhaust memory. Lines that do not fit are dropped and replaced by a warning with their count.
- * Thread-safe.
+ * A bounded buffer of log lines for one client, so that a slow client cannot block logging or exhaust memory. Lines
+ * that do not fit are dropped and replaced by a warning with their count. Thread-safe.
  */
 final class LogStreamBuffer {
     private static final int MAX_LINES = 512;
@@ -33,10 +32,7 @@ final class LogStreamBuffer {
         this.json = json;
     }
 
-    /**
-     * Adds a line without blocking, or drops it if the buffer is full. Called on the logging
-     * thread.
-     */
+    /** Adds a line without blocking, or drops it if the buffer is full. Called on the logging thread. */
     synchronized void add(String line) {
         byte[] text = line.getBytes(UTF_8);
         if (lines.size() == MAX_LINES || bytes + text.length > MAX_BYTES) {
@@ -49,8 +45,8 @@ final class LogStreamBuffer {
     }
 
     /**
-     * Removes and returns all buffered lines, blocking until there is at least one. If lines were
-     * dropped since the previous call, a warning with their count is appended.
+     * Removes and returns all buffered lines, blocking until there is at least one. If lines were dropped since the
+     * previous call, a warning with their count is appended.
      */
     synchronized byte[] take() throws InterruptedException {
         while (lines.isEmpty()) {
@@ -68,16 +64,13 @@ final class LogStreamBuffer {
     }
 
     /**
-     * Returns the warning that reports how many lines were dropped. The warning has the same format
-     * as the other lines in the stream.
+     * Returns the warning that reports how many lines were dropped. The warning has the same format as the other lines
+     * in the stream.
      */
     private byte[] droppedWarning(long count) {
-        String format =
-                json
-                        ? """
+        String format = json ? """
                         {"@level":"warn","@message":"%2$s","@module":"agent.monitor","@timestamp":"%1$s","count":%3$d}
-                        """
-                        : "%s [WARN]  agent.monitor: %s: count=%d\n";
+                        """ : "%s [WARN]  agent.monitor: %s: count=%d\n";
         String message = "dropped log lines because the client is reading too slowly";
         return format.formatted(AgentLog.TIME.format(Instant.now()), message, count)
                 .getBytes(UTF_8);

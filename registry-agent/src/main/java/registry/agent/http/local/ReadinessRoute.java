@@ -12,28 +12,22 @@ import registry.rpc.Freshness;
 import registry.rpc.ServerClient;
 
 /**
- * Serves {@code GET /v1/agent/ready} for readiness probes. The route needs no token and reads only
- * local state, so it never waits for another host.
+ * Serves {@code GET /v1/agent/ready} for readiness probes. The route needs no token and reads only local state, so it
+ * never waits for another host.
  *
- * <p>A rolling restart stops the next server as soon as the restarted server is ready. To preserve
- * the quorum, a server is therefore ready only when it is a voter and has caught up with the
- * leader. A client agent is not ready while its node name is reserved, so that an automated
- * replacement of hosts stops at the first one.
+ * <p>A rolling restart stops the next server as soon as the restarted server is ready. To preserve the quorum, a server
+ * is therefore ready only when it is a voter and has caught up with the leader. A client agent is not ready while its
+ * node name is reserved, so that an automated replacement of hosts stops at the first one.
  *
- * @param rpcAddress the advertised RPC address of this server as {@code ip:port}; empty on a client
- *     agent
+ * @param rpcAddress the advertised RPC address of this server as {@code ip:port}; empty on a client agent
  * @param nameProblem see {@link registry.agent.local.LocalState#nameProblem}
  */
-record ReadinessRoute(
-        ServerClient servers, Optional<String> rpcAddress, Supplier<Optional<String>> nameProblem) {
-    static ReadinessRoute of(
-            AgentConfig config, ServerClient servers, Supplier<Optional<String>> nameProblem) {
-        String address =
-                IpAddresses.withPort(config.addresses().advertise(), config.ports().server());
+record ReadinessRoute(ServerClient servers, Optional<String> rpcAddress, Supplier<Optional<String>> nameProblem) {
+    static ReadinessRoute of(AgentConfig config, ServerClient servers, Supplier<Optional<String>> nameProblem) {
+        String address = IpAddresses.withPort(
+                config.addresses().advertise(), config.ports().server());
         return new ReadinessRoute(
-                servers,
-                config.node().server() ? Optional.of(address) : Optional.empty(),
-                nameProblem);
+                servers, config.node().server() ? Optional.of(address) : Optional.empty(), nameProblem);
     }
 
     void addTo(RouteTable.Builder table) {

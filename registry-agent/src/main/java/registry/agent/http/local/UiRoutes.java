@@ -46,8 +46,7 @@ final class UiRoutes {
     }
 
     /**
-     * Returns the web UI's HTML document. A URL in the format of Consul's UI is redirected to the
-     * corresponding page.
+     * Returns the web UI's HTML document. A URL in the format of Consul's UI is redirected to the corresponding page.
      */
     ApiResponse serve(ApiRequest request) {
         String rest = request.rest();
@@ -59,11 +58,9 @@ final class UiRoutes {
             return ApiResponse.empty(302).with("Location", "./" + up + "#/" + page);
         }
         UiDocument current = document();
-        ApiResponse response =
-                current.etag().equals(request.header("If-None-Match"))
-                        ? ApiResponse.empty(304)
-                        : ApiResponse.json(current.html())
-                                .withContentType("text/html; charset=utf-8");
+        ApiResponse response = current.etag().equals(request.header("If-None-Match"))
+                ? ApiResponse.empty(304)
+                : ApiResponse.json(current.html()).withContentType("text/html; charset=utf-8");
         return response.with("ETag", current.etag())
                 .with("Cache-Control", "no-cache")
                 .with("Content-Security-Policy", current.contentSecurityPolicy())

@@ -12,8 +12,8 @@ import registry.common.acl.Resource;
 import registry.rpc.ApiResponse;
 
 /**
- * Stub endpoints for Consul features that clients call but that are not supported: the service
- * mesh, writes of configuration entries, and profiling. The responses are modeled on Consul 1.9.8.
+ * Stub endpoints for Consul features that clients call but that are not supported: the service mesh, writes of
+ * configuration entries, and profiling. The responses are modeled on Consul 1.9.8.
  */
 record UnsupportedRoutes(BooleanSupplier debug) {
     private static final String ACL_DISABLED = "ACL support disabled";
@@ -26,8 +26,7 @@ record UnsupportedRoutes(BooleanSupplier debug) {
         }
         open.add("PUT", "/v1/config", UnsupportedRoutes::writeConfigEntry);
         open.add("DELETE", "/v1/config/", UnsupportedRoutes::writeConfigEntry);
-        table.with(RequiredPermission.read(Resource.OPERATOR))
-                .add("GET", "/debug/pprof/", request -> profile());
+        table.with(RequiredPermission.read(Resource.OPERATOR)).add("GET", "/debug/pprof/", request -> profile());
     }
 
     private static ApiResponse noMesh() {
@@ -42,18 +41,15 @@ record UnsupportedRoutes(BooleanSupplier debug) {
     }
 
     private static ApiResponse writeConfigEntry(ApiRequest request) {
-        return ApiResponse.text(
-                400, "Config entries are not supported, because there is no service mesh");
+        return ApiResponse.text(400, "Config entries are not supported, because there is no service mesh");
     }
 
     /**
-     * Returns a thread dump for any requested profile, because the JVM has no Go profiles. Responds
-     * with status 401 unless {@code enable_debug} is set.
+     * Returns a thread dump for any requested profile, because the JVM has no Go profiles. Responds with status 401
+     * unless {@code enable_debug} is set.
      */
     private ApiResponse profile() {
-        return debug.getAsBoolean()
-                ? ApiResponse.text(200, stacks())
-                : ApiResponse.text(401, ACL_DISABLED);
+        return debug.getAsBoolean() ? ApiResponse.text(200, stacks()) : ApiResponse.text(401, ACL_DISABLED);
     }
 
     private static String stacks() {

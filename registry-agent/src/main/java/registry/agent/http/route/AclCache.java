@@ -47,38 +47,36 @@ import registry.server.acl.AclEndpoint;
 /**
  * The cache of resolved ACL tokens, for the permission checks that this agent performs locally.
  *
- * <p>Each token in use is refreshed by a blocking query, so changes to the token, its roles and its
- * policies take effect immediately. While the servers are unreachable, {@code acl.down_policy}
- * applies. This class is thread-safe.
+ * <p>Each token in use is refreshed by a blocking query, so changes to the token, its roles and its policies take
+ * effect immediately. While the servers are unreachable, {@code acl.down_policy} applies. This class is thread-safe.
  */
 public final class AclCache implements AutoCloseable {
     /**
-     * The wait time of the blocking query that refreshes a token. A change to the default ACL
-     * policy does not wake this query, so the agent can take this long to notice such a change.
+     * The wait time of the blocking query that refreshes a token. A change to the default ACL policy does not wake this
+     * query, so the agent can take this long to notice such a change.
      */
     private static final Duration REFRESH_WAIT_TIME = Duration.ofSeconds(30);
 
     /**
-     * The time after which an unused token is evicted. This is longer than the default maximum
-     * duration of a blocking query, so that a token stays cached while such a query waits.
+     * The time after which an unused token is evicted. This is longer than the default maximum duration of a blocking
+     * query, so that a token stays cached while such a query waits.
      */
     private static final long IDLE_TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(15);
 
     /**
-     * The memory of a token: its secret, typical rules and the blocking query that refreshes it.
-     * Tokens with the same policies share their rules.
+     * The memory of a token: its secret, typical rules and the blocking query that refreshes it. Tokens with the same
+     * policies share their rules.
      */
     private static final int TOKEN_BYTES = 8 << 10;
 
-    private static final long MAX_TOKENS =
-            Math.min(2048, MemoryBudget.AUXILIARY.bytes() / TOKEN_BYTES);
+    private static final long MAX_TOKENS = Math.min(2048, MemoryBudget.AUXILIARY.bytes() / TOKEN_BYTES);
 
     private static final long RESOLVE_TIMEOUT_SECONDS = 30;
     private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
     /**
-     * The interval at which a client agent checks whether ACLs have been enabled. The interval can
-     * be long, because enabling ACLs requires a server restart.
+     * The interval at which a client agent checks whether ACLs have been enabled. The interval can be long, because
+     * enabling ACLs requires a server restart.
      */
     private static final Duration ACL_STATUS_POLL_INTERVAL = Duration.ofSeconds(30);
 
@@ -90,9 +88,8 @@ public final class AclCache implements AutoCloseable {
     private final Authorizer recovery;
 
     /**
-     * Whether this agent takes the {@code acl.enabled} setting from its own configuration. This is
-     * true on a server, and on a client agent whose configuration enables ACLs. Any other agent
-     * gets the setting from the servers.
+     * Whether this agent takes the {@code acl.enabled} setting from its own configuration. This is true on a server,
+     * and on a client agent whose configuration enables ACLs. Any other agent gets the setting from the servers.
      */
     private final boolean configuredLocally;
 
@@ -104,30 +101,26 @@ public final class AclCache implements AutoCloseable {
      *
      * @param agentTokens the tokens configured on this agent
      */
-    public AclCache(
-            ServerClient serverClient, AgentTokens agentTokens, AgentConfig config, Clock clock) {
+    public AclCache(ServerClient serverClient, AgentTokens agentTokens, AgentConfig config, Clock clock) {
         this.clock = clock;
         this.serverClient = serverClient;
         this.agentTokens = agentTokens;
         this.downPolicy = config.acl().downPolicy();
         this.configuredLocally = config.node().server() || config.acl().server().enabled();
-        this.enabled =
-                config.acl().server().enabled()
-                        || (!configuredLocally && agentTokens.isAclEnabled());
+        this.enabled = config.acl().server().enabled() || (!configuredLocally && agentTokens.isAclEnabled());
         String node = config.node().name();
-        this.recovery =
-                new Authorizer(
-                        "agent-recovery",
-                        CompiledPolicy.of(
-                                List.of(
-                                        new Rule(Resource.AGENT, false, node, AccessLevel.WRITE),
-                                        new Rule(Resource.NODE, true, "", AccessLevel.READ)),
-                                false));
+        this.recovery = new Authorizer(
+                "agent-recovery",
+                CompiledPolicy.of(
+                        List.of(
+                                new Rule(Resource.AGENT, false, node, AccessLevel.WRITE),
+                                new Rule(Resource.NODE, true, "", AccessLevel.READ)),
+                        false));
     }
 
     /**
-     * Starts polling the servers to learn whether ACLs are enabled. Does nothing if the local
-     * configuration determines the setting.
+     * Starts polling the servers to learn whether ACLs are enabled. Does nothing if the local configuration determines
+     * the setting.
      */
     public void start() {
         if (!configuredLocally) {
@@ -147,8 +140,8 @@ public final class AclCache implements AutoCloseable {
     }
 
     /**
-     * Tracks whether the servers have ACLs enabled, by repeatedly asking them to resolve the
-     * anonymous token. They accept or deny that token only if ACLs are enabled.
+     * Tracks whether the servers have ACLs enabled, by repeatedly asking them to resolve the anonymous token. They
+     * accept or deny that token only if ACLs are enabled.
      */
     private void trackAclStatus() {
         QueryCursor cursor = newCursor();
@@ -185,17 +178,15 @@ public final class AclCache implements AutoCloseable {
 
     private ApiResponse read(String secret, long index) throws InterruptedException {
         return serverClient.call(
-                ServerRequest.of(AclEndpoint.GRANT)
-                        .withToken(secret)
-                        .waiting(index, REFRESH_WAIT_TIME));
+                ServerRequest.of(AclEndpoint.GRANT).withToken(secret).waiting(index, REFRESH_WAIT_TIME));
     }
 
     /**
-     * Returns the token secret to use for a request. This is the secret sent with the request or,
-     * if there is none, the agent's default token, which may be empty.
+     * Returns the token secret to use for a request. This is the secret sent with the request or, if there is none, the
+     * agent's default token, which may be empty.
      *
-     * <p>An oversized secret is truncated instead of rejected. Some proxies add large bearer
-     * tokens, and those must not cause errors while ACLs are disabled.
+     * <p>An oversized secret is truncated instead of rejected. Some proxies add large bearer tokens, and those must not
+     * cause errors while ACLs are disabled.
      */
     public String secret(QueryString query, UnaryOperator<@Nullable String> headers) {
         return RequestTokenParser.parse(query, headers)
@@ -213,8 +204,7 @@ public final class AclCache implements AutoCloseable {
     /**
      * Resolves a token through the servers unless it is cached. Blocks for up to 30 seconds.
      *
-     * @throws ApiException FORBIDDEN if the token does not exist, or another kind if it cannot be
-     *     resolved
+     * @throws ApiException FORBIDDEN if the token does not exist, or another kind if it cannot be resolved
      */
     public void load(String secret) {
         if (isCached(secret)) {
@@ -236,10 +226,9 @@ public final class AclCache implements AutoCloseable {
     }
 
     /**
-     * Evicts the least recently used tokens while the cache is full. Secrets that the servers have
-     * not confirmed are evicted first once they take a quarter of it, because any client can fill
-     * the cache with invalid secrets. Below that, new tokens must not evict each other while they
-     * are being resolved.
+     * Evicts the least recently used tokens while the cache is full. Secrets that the servers have not confirmed are
+     * evicted first once they take a quarter of it, because any client can fill the cache with invalid secrets. Below
+     * that, new tokens must not evict each other while they are being resolved.
      */
     private synchronized void evictIfFull() {
         while (tokens.size() >= MAX_TOKENS) {
@@ -255,8 +244,8 @@ public final class AclCache implements AutoCloseable {
     /**
      * Returns the current permissions of a loaded token, without blocking.
      *
-     * @throws ApiException FORBIDDEN if the token is not cached, was deleted or has expired;
-     *     NO_LEADER if the servers are unreachable and the down policy is {@code deny}
+     * @throws ApiException FORBIDDEN if the token is not cached, was deleted or has expired; NO_LEADER if the servers
+     *     are unreachable and the down policy is {@code deny}
      */
     Authorizer authorizer(String secret) {
         if (isRecovery(secret)) {
@@ -271,9 +260,9 @@ public final class AclCache implements AutoCloseable {
     }
 
     /**
-     * Returns whether a token has a permission, without blocking. Always returns true while ACLs
-     * are disabled. If the token is not cached, returns false and loads the token in the
-     * background. {@code onResolved} runs once the token has been loaded successfully.
+     * Returns whether a token has a permission, without blocking. Always returns true while ACLs are disabled. If the
+     * token is not cached, returns false and loads the token in the background. {@code onResolved} runs once the token
+     * has been loaded successfully.
      */
     public boolean allows(String secret, Permission permission, Runnable onResolved) {
         if (!enabled) {
@@ -305,18 +294,16 @@ public final class AclCache implements AutoCloseable {
     }
 
     /**
-     * Returns whether a secret belongs to an existing token other than the anonymous token. If the
-     * token is not cached, blocks until it has been resolved.
+     * Returns whether a secret belongs to an existing token other than the anonymous token. If the token is not cached,
+     * blocks until it has been resolved.
      *
-     * @throws ApiException if the token cannot be resolved, for example because the servers are
-     *     unreachable
+     * @throws ApiException if the token cannot be resolved, for example because the servers are unreachable
      */
     public boolean authenticates(String secret) {
         try {
             load(secret);
             String accessor = authorizer(secret).accessor();
-            return !accessor.equals(Authorizer.ANONYMOUS)
-                    && !accessor.equals(Authorizer.UNKNOWN_ACCESSOR);
+            return !accessor.equals(Authorizer.ANONYMOUS) && !accessor.equals(Authorizer.UNKNOWN_ACCESSOR);
         } catch (ApiException e) {
             if (e.kind() == ApiException.Kind.FORBIDDEN) {
                 return false;
@@ -361,13 +348,12 @@ public final class AclCache implements AutoCloseable {
         void evict() {
             tokens.remove(secret, this);
             refreshTask.cancel(true);
-            firstResolution.completeExceptionally(
-                    new ApiException(
-                            ApiException.Kind.OVERLOADED,
-                            "too many ACL tokens are in use on this agent, try again later"));
+            firstResolution.completeExceptionally(new ApiException(
+                    ApiException.Kind.OVERLOADED, "too many ACL tokens are in use on this agent, try again later"));
         }
 
-        @Nullable Authorizer currentAuthorizer() {
+        @Nullable
+        Authorizer currentAuthorizer() {
             lastUsedNanos = clock.nanos();
             if (clock.now().isAfter(expiresAt)) {
                 return null;
@@ -385,8 +371,8 @@ public final class AclCache implements AutoCloseable {
         }
 
         /**
-         * Keeps the token's permissions up to date. Stops when the token becomes idle, is evicted,
-         * or is dropped by {@link #handleRefreshFailure}.
+         * Keeps the token's permissions up to date. Stops when the token becomes idle, is evicted, or is dropped by
+         * {@link #handleRefreshFailure}.
          */
         private void refreshLoop() {
             QueryCursor cursor = newCursor();
@@ -425,12 +411,11 @@ public final class AclCache implements AutoCloseable {
         }
 
         /**
-         * Updates the token's state after a failed refresh, and returns whether the token stays
-         * cached.
+         * Updates the token's state after a failed refresh, and returns whether the token stays cached.
          *
-         * <p>The token stays cached if the servers have ACLs disabled, and is dropped if they
-         * reject it. Any other error marks the servers as unreachable. The token then stays cached
-         * only if its permissions are already known or the down policy is {@code allow}.
+         * <p>The token stays cached if the servers have ACLs disabled, and is dropped if they reject it. Any other
+         * error marks the servers as unreachable. The token then stays cached only if its permissions are already known
+         * or the down policy is {@code allow}.
          */
         private boolean handleRefreshFailure(ApiException error) {
             if (error.kind() == ApiException.Kind.ACL_DISABLED) {
@@ -441,8 +426,7 @@ public final class AclCache implements AutoCloseable {
                 return true;
             }
             serversUnreachable =
-                    error.kind() != ApiException.Kind.FORBIDDEN
-                            && (authorizer != null || downPolicy.equals("allow"));
+                    error.kind() != ApiException.Kind.FORBIDDEN && (authorizer != null || downPolicy.equals("allow"));
             return serversUnreachable;
         }
     }

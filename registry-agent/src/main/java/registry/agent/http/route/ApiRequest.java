@@ -22,12 +22,11 @@ import registry.rpc.StreamingBody;
  * An HTTP request as route handlers see it, independent of the HTTP server.
  *
  * @param path the percent-decoded path
- * @param rest the part of the path after the route's prefix, such as a name, an ID or a key; may be
- *     empty or contain slashes
+ * @param rest the part of the path after the route's prefix, such as a name, an ID or a key; may be empty or contain
+ *     slashes
  * @param headers returns a header's value by name, or null if it is absent
  * @param client the client's address, or null if it has none, as on a Unix socket
- * @param token the secret of the request's ACL token or of the agent's default token; empty if
- *     there is neither
+ * @param token the secret of the request's ACL token or of the agent's default token; empty if there is neither
  * @param aclCache the token cache, or null if ACLs are disabled
  * @param pretty whether the JSON response should be indented
  * @param body the request body, within the route's size limit; empty if there is none
@@ -51,8 +50,7 @@ public record ApiRequest(
     private static final int MAX_BUFFERED_RESPONSE_BYTES = 64 << 10;
 
     private ApiRequest with(byte[] body, InputStream upload) {
-        return new ApiRequest(
-                method, path, rest, query, headers, client, token, aclCache, pretty, body, upload);
+        return new ApiRequest(method, path, rest, query, headers, client, token, aclCache, pretty, body, upload);
     }
 
     public ApiRequest withBody(byte[] newBody) {
@@ -63,18 +61,14 @@ public record ApiRequest(
         return with(body, in);
     }
 
-    /**
-     * Returns the client's {@link ClientKey} for per-client quotas, or an empty string if it has no
-     * address.
-     */
+    /** Returns the client's {@link ClientKey} for per-client quotas, or an empty string if it has no address. */
     public String clientNetwork() {
         return client == null ? "" : ClientKey.of(client).getHostAddress();
     }
 
     /**
-     * Returns whether the request may wait for a long time before it is served. This applies to
-     * blocking queries. It also applies to reads with a filter expression, because the evaluation
-     * of the filter may be queued.
+     * Returns whether the request may wait for a long time before it is served. This applies to blocking queries. It
+     * also applies to reads with a filter expression, because the evaluation of the filter may be queued.
      */
     public boolean mayWait() {
         return isBlockingQuery() || (method.equals("GET") && query.has("filter"));
@@ -84,7 +78,8 @@ public record ApiRequest(
     public boolean isBlockingQuery() {
         String index = query.first("index");
         return method.equals("GET")
-                && ((!index.isEmpty() && !index.equals("0")) || !query.first("hash").isEmpty());
+                && ((!index.isEmpty() && !index.equals("0"))
+                        || !query.first("hash").isEmpty());
     }
 
     /** Returns a copy that is answered with the current data instead of waiting for a change. */
@@ -104,42 +99,36 @@ public record ApiRequest(
     }
 
     /**
-     * Returns a JSON response that may be large. A large response is streamed, and its value is
-     * computed again at that time, so that the response holds no memory while it waits for its
-     * turn.
+     * Returns a JSON response that may be large. A large response is streamed, and its value is computed again at that
+     * time, so that the response holds no memory while it waits for its turn.
      */
     public ApiResponse respond(Supplier<?> value) {
-        StreamingBody content =
-                out -> {
-                    if (pretty) {
-                        Json.writePretty(value.get(), out);
-                    } else {
-                        Json.write(value.get(), out);
-                    }
-                };
+        StreamingBody content = out -> {
+            if (pretty) {
+                Json.writePretty(value.get(), out);
+            } else {
+                Json.write(value.get(), out);
+            }
+        };
         return ApiResponse.json(NO_BODY).withContent(content).buffered(MAX_BUFFERED_RESPONSE_BYTES);
     }
 
     /**
-     * Returns a response like {@link #respond}, whose value depends on the {@code filter}
-     * parameter.
+     * Returns a response like {@link #respond}, whose value depends on the {@code filter} parameter.
      *
      * @param select computes the value from the compiled filter
      */
     public <T> ApiResponse respondFiltered(Class<T> type, Function<Predicate<T>, Object> select) {
         String filter = query.first("filter");
         Supplier<Object> value = () -> select.apply(Filter.of(filter, type));
-        return respond(
-                filter.isEmpty()
-                        ? value
-                        : () -> ExpensiveWork.run(clientNetwork(), clientNetwork(), value));
+        return respond(filter.isEmpty() ? value : () -> ExpensiveWork.run(clientNetwork(), clientNetwork(), value));
     }
 
     /**
      * Returns the token's current permissions, for routes with {@link RequiredPermission#HANDLER}.
      *
-     * @throws ApiException FORBIDDEN if the token was deleted or has expired; NO_LEADER if the
-     *     servers are unreachable and the down policy is {@code deny}
+     * @throws ApiException FORBIDDEN if the token was deleted or has expired; NO_LEADER if the servers are unreachable
+     *     and the down policy is {@code deny}
      */
     public Authorizer authorizer() {
         return aclCache == null ? Authorizer.ALLOW_ALL : aclCache.authorizer(token);
@@ -150,10 +139,7 @@ public record ApiRequest(
         return !authorizer().isUnrestricted();
     }
 
-    /**
-     * Returns the token secret sent with the request, if any. Does not fall back to the agent's
-     * default token.
-     */
+    /** Returns the token secret sent with the request, if any. Does not fall back to the agent's default token. */
     public Optional<String> sentToken() {
         return RequestTokenParser.parse(query, headers);
     }

@@ -11,15 +11,13 @@ import registry.api.ApiException;
 import registry.common.client.UrlQuery;
 
 /**
- * The immutable, ordered query parameters of a URL. A name can occur more than once, and a
- * parameter without a value has an empty string as its value.
+ * The immutable, ordered query parameters of a URL. A name can occur more than once, and a parameter without a value
+ * has an empty string as its value.
  */
 public final class QueryString {
     static final QueryString EMPTY = new QueryString(List.of());
 
-    /**
-     * The maximum number of parameters. The number is limited because each lookup is a linear scan.
-     */
+    /** The maximum number of parameters. The number is limited because each lookup is a linear scan. */
     private static final int MAX_PARAMETERS = 1_000;
 
     /** Alternating names and values. */
@@ -30,8 +28,7 @@ public final class QueryString {
     }
 
     /**
-     * Parses a raw query string. A null input is treated as empty. Returns null if the
-     * percent-encoding is malformed.
+     * Parses a raw query string. A null input is treated as empty. Returns null if the percent-encoding is malformed.
      *
      * @throws ApiException BAD_REQUEST if there are more than 1,000 parameters
      */
@@ -48,8 +45,7 @@ public final class QueryString {
             }
             if (end > index) {
                 if (pairs.size() == 2 * MAX_PARAMETERS) {
-                    throw ApiException.badRequest(
-                            "A URL may have at most %d parameters".formatted(MAX_PARAMETERS));
+                    throw ApiException.badRequest("A URL may have at most %d parameters".formatted(MAX_PARAMETERS));
                 }
                 int equals = raw.indexOf('=', index, end);
                 boolean flag = equals < 0;
@@ -128,9 +124,7 @@ public final class QueryString {
         return new QueryString(remaining);
     }
 
-    /**
-     * Returns the parameters sorted by name and percent-encoded, such as {@code acquire=x&cas=1}.
-     */
+    /** Returns the parameters sorted by name and percent-encoded, such as {@code acquire=x&cas=1}. */
     public String encoded() {
         var sorted = new UrlQuery();
         for (int index = 0; index < pairs.size(); index += 2) {

@@ -16,12 +16,7 @@ import registry.rpc.Consistency;
  * @param minIndex the index to block on, or 0 to respond immediately
  * @param maxWait the maximum time to block, including jitter
  */
-public record ReadOptions(
-        Consistency consistency,
-        Duration maxStale,
-        boolean cached,
-        long minIndex,
-        Duration maxWait) {
+public record ReadOptions(Consistency consistency, Duration maxStale, boolean cached, long minIndex, Duration maxWait) {
 
     /** Returns the value of the {@code X-Consul-Effective-Consistency} header. */
     public String effective() {
@@ -35,8 +30,8 @@ public record ReadOptions(
     /**
      * Parses the options of a request.
      *
-     * @param discovery whether this is a catalog, health or prepared query read. Such a read
-     *     defaults to stale mode if {@code discovery_max_stale} is set.
+     * @param discovery whether this is a catalog, health or prepared query read. Such a read defaults to stale mode if
+     *     {@code discovery_max_stale} is set.
      * @throws ApiException BAD_REQUEST with Consul's message if parameters are invalid or conflict
      */
     public static ReadOptions of(ApiRequest request, Queries config, boolean discovery) {
@@ -70,23 +65,17 @@ public record ReadOptions(
         }
         Duration wait = parseWait(query.first("wait"));
         long index = parseIndex(query.first("index"));
-        var consistency =
-                consistent
-                        ? Consistency.CONSISTENT
-                        : stale ? Consistency.STALE : Consistency.DEFAULT;
+        var consistency = consistent ? Consistency.CONSISTENT : stale ? Consistency.STALE : Consistency.DEFAULT;
         return new ReadOptions(
                 consistency,
                 maxStale,
                 cached,
                 index,
-                index == 0
-                        ? Duration.ZERO
-                        : waitTimeWithJitter(wait, config.defaultTime(), config.maxTime()));
+                index == 0 ? Duration.ZERO : waitTimeWithJitter(wait, config.defaultTime(), config.maxTime()));
     }
 
     private static ApiException conflict(String parameter) {
-        return ApiException.badRequest(
-                "Cannot specify ?" + parameter + " with ?consistent, conflicting semantics.");
+        return ApiException.badRequest("Cannot specify ?" + parameter + " with ?consistent, conflicting semantics.");
     }
 
     /**
@@ -103,12 +92,11 @@ public record ReadOptions(
     }
 
     /**
-     * Returns how long a blocking query may wait. The requested time, or the default if none was
-     * requested, is capped at the limit. Random jitter of up to 1/16 of that time is then added, so
-     * that queries do not all return at the same time.
+     * Returns how long a blocking query may wait. The requested time, or the default if none was requested, is capped
+     * at the limit. Random jitter of up to 1/16 of that time is then added, so that queries do not all return at the
+     * same time.
      */
-    public static Duration waitTimeWithJitter(
-            Duration requested, Duration defaultWait, Duration limit) {
+    public static Duration waitTimeWithJitter(Duration requested, Duration defaultWait, Duration limit) {
         Duration wait = requested.isPositive() ? requested : defaultWait;
         if (wait.compareTo(limit) > 0) {
             wait = limit;

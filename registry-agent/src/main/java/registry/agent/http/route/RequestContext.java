@@ -14,8 +14,8 @@ public final class RequestContext {
     }
 
     /**
-     * Returns whether a response can no longer be delivered. An interrupt alone does not prove
-     * that, because a client that has only half-closed its connection still expects one.
+     * Returns whether a response can no longer be delivered. An interrupt alone does not prove that, because a client
+     * that has only half-closed its connection still expects one.
      */
     public static boolean isAbandoned() {
         return ABANDONED.isBound() && ABANDONED.get().isCanceled();

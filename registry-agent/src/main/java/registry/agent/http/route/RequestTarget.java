@@ -5,9 +5,8 @@ import java.util.Objects;
 import registry.api.ApiException;
 
 /**
- * Resolves the datacenter, namespace, partition and peer that a request selects with parameters or
- * headers. A target that cannot exist here is rejected, because ignoring it would apply the request
- * to other data.
+ * Resolves the datacenter, namespace, partition and peer that a request selects with parameters or headers. A target
+ * that cannot exist here is rejected, because ignoring it would apply the request to other data.
  */
 public final class RequestTarget {
     private static final String NAMESPACES = "Namespaces are a Consul Enterprise feature";
@@ -17,8 +16,8 @@ public final class RequestTarget {
     private RequestTarget() {}
 
     /**
-     * Returns the selected datacenter, or an empty string if the request selects none. As in Consul
-     * 1.16, {@code datacenter} takes precedence over {@code dc}.
+     * Returns the selected datacenter, or an empty string if the request selects none. As in Consul 1.16,
+     * {@code datacenter} takes precedence over {@code dc}.
      */
     public static String datacenter(ApiRequest request) {
         String datacenter = request.query().first("datacenter");
@@ -28,8 +27,8 @@ public final class RequestTarget {
     /**
      * Verifies that the request selects no peer, and no namespace or partition but the default.
      *
-     * @param namespaced whether the route's objects belong to a namespace in Consul. If not, the
-     *     namespace selects nothing and is not checked.
+     * @param namespaced whether the route's objects belong to a namespace in Consul. If not, the namespace selects
+     *     nothing and is not checked.
      * @throws ApiException BAD_REQUEST otherwise
      */
     public static void requireDefaultTenancy(ApiRequest request, boolean namespaced) {
@@ -42,10 +41,7 @@ public final class RequestTarget {
         requireDefaultHeader(request, "X-Consul-Partition", PARTITIONS);
         for (String name : PEERING_PARAMETERS) {
             if (!request.query().first(name).isEmpty()) {
-                throw invalid(
-                        "query parameter",
-                        name,
-                        "cluster peering and sameness groups are not supported");
+                throw invalid("query parameter", name, "cluster peering and sameness groups are not supported");
             }
         }
     }

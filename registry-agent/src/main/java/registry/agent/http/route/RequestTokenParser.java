@@ -11,12 +11,10 @@ public final class RequestTokenParser {
     private RequestTokenParser() {}
 
     /**
-     * Returns the token secret of a request, or empty if there is none. The sources are, in order
-     * of precedence, the {@code token} parameter, the {@code X-Consul-Token} header and the bearer
-     * token.
+     * Returns the token secret of a request, or empty if there is none. The sources are, in order of precedence, the
+     * {@code token} parameter, the {@code X-Consul-Token} header and the bearer token.
      */
-    public static Optional<String> parse(
-            QueryString query, UnaryOperator<@Nullable String> headers) {
+    public static Optional<String> parse(QueryString query, UnaryOperator<@Nullable String> headers) {
         return nonEmpty(query.first("token"))
                 .or(() -> nonEmpty(headers.apply("X-Consul-Token")))
                 .or(() -> bearerToken(headers.apply("Authorization")));

@@ -7,8 +7,8 @@ import registry.common.acl.Permission;
 import registry.common.acl.Resource;
 
 /**
- * The ACL permission that a route requires, and where it is enforced. The requirements follow
- * Consul's ACL documentation.
+ * The ACL permission that a route requires, and where it is enforced. The requirements follow Consul's ACL
+ * documentation.
  */
 public final class RequiredPermission {
     /** No permission is required. */
@@ -17,9 +17,7 @@ public final class RequiredPermission {
     /** The servers enforce the permission, using the token that is forwarded with the request. */
     public static final RequiredPermission SERVERS = new RequiredPermission(null, AccessLevel.DENY);
 
-    /**
-     * The permission depends on the request, so the handler checks {@link ApiRequest#authorizer()}.
-     */
+    /** The permission depends on the request, so the handler checks {@link ApiRequest#authorizer()}. */
     public static final RequiredPermission HANDLER = new RequiredPermission(null, AccessLevel.DENY);
 
     private final @Nullable Resource resource;
@@ -31,18 +29,16 @@ public final class RequiredPermission {
     }
 
     /**
-     * Requires read access to a resource. Some resource types, such as {@code agent} and {@code
-     * node}, have ACL rules that match by name. Those rules are matched against this agent's node
-     * name.
+     * Requires read access to a resource. Some resource types, such as {@code agent} and {@code node}, have ACL rules
+     * that match by name. Those rules are matched against this agent's node name.
      */
     public static RequiredPermission read(Resource resource) {
         return new RequiredPermission(resource, AccessLevel.READ);
     }
 
     /**
-     * Requires write access to a resource. Some resource types, such as {@code agent} and {@code
-     * node}, have ACL rules that match by name. Those rules are matched against this agent's node
-     * name.
+     * Requires write access to a resource. Some resource types, such as {@code agent} and {@code node}, have ACL rules
+     * that match by name. Those rules are matched against this agent's node name.
      */
     public static RequiredPermission write(Resource resource) {
         return new RequiredPermission(resource, AccessLevel.WRITE);
@@ -54,9 +50,8 @@ public final class RequiredPermission {
     }
 
     /**
-     * Verifies that the request's token has this permission. The token must already be loaded. Does
-     * nothing for {@code NONE} and {@code SERVERS}. For {@code HANDLER}, only verifies that the
-     * token is valid.
+     * Verifies that the request's token has this permission. The token must already be loaded. Does nothing for
+     * {@code NONE} and {@code SERVERS}. For {@code HANDLER}, only verifies that the token is valid.
      *
      * @param node the name of this agent's node
      * @throws registry.api.ApiException FORBIDDEN if the token is invalid or lacks the permission

@@ -6,20 +6,15 @@ import registry.rpc.RouteFlag;
 /**
  * An entry in the {@link RouteTable}.
  *
- * @param path the path to match. It is a prefix if it ends with a slash, a pattern if it contains
- *     one {@code *} wildcard, and otherwise an exact path. The root path {@code /} matches only
- *     itself.
+ * @param path the path to match. It is a prefix if it ends with a slash, a pattern if it contains one {@code *}
+ *     wildcard, and otherwise an exact path. The root path {@code /} matches only itself.
  * @param permission the permission that the request's token must have
  */
 public record Route(
-        String method,
-        String path,
-        RequiredPermission permission,
-        Set<RouteFlag> flags,
-        RouteHandler handler) {
+        String method, String path, RequiredPermission permission, Set<RouteFlag> flags, RouteHandler handler) {
     /**
-     * Returns whether Javalin serves this route. A route bypasses Javalin if it reads the
-     * replicated state, supports blocking queries or is called very frequently.
+     * Returns whether Javalin serves this route. A route bypasses Javalin if it reads the replicated state, supports
+     * blocking queries or is called very frequently.
      */
     public boolean isOrdinary() {
         return !is(RouteFlag.READ) && !is(RouteFlag.WAITS) && !is(RouteFlag.FREQUENT);

@@ -9,16 +9,16 @@ import registry.rpc.RouteFlag;
 @FunctionalInterface
 public interface RouteHandler {
     /**
-     * Handles a request. May block on the disk, on a server or until data changes. The thread of a
-     * read is interrupted if the client disconnects.
+     * Handles a request. May block on the disk, on a server or until data changes. The thread of a read is interrupted
+     * if the client disconnects.
      *
      * @throws registry.api.ApiException to send an error response
      */
     ApiResponse handle(ApiRequest request) throws IOException, InterruptedException;
 
     /**
-     * Returns the response for a {@link RouteFlag#READ} route if it is available in memory, and
-     * otherwise null. Must not block, because it runs on a selector thread.
+     * Returns the response for a {@link RouteFlag#READ} route if it is available in memory, and otherwise null. Must
+     * not block, because it runs on a selector thread.
      *
      * @throws registry.api.ApiException to send an error response
      */

@@ -11,17 +11,14 @@ import org.jspecify.annotations.Nullable;
 import registry.rpc.RouteFlag;
 
 /**
- * The table of all routes. An exact match takes precedence over a wildcard pattern, and a pattern
- * takes precedence over a prefix. As in Go's {@code ServeMux}, the longest matching prefix wins.
- * The wildcard {@code *} matches any non-empty string, including one with slashes.
+ * The table of all routes. An exact match takes precedence over a wildcard pattern, and a pattern takes precedence over
+ * a prefix. As in Go's {@code ServeMux}, the longest matching prefix wins. The wildcard {@code *} matches any non-empty
+ * string, including one with slashes.
  */
 public final class RouteTable {
     private static final List<String> METHOD_ORDER = List.of("GET", "POST", "PUT", "DELETE");
 
-    /**
-     * The routes that share a path, keyed by HTTP method, and the {@code Allow} header value for
-     * that path.
-     */
+    /** The routes that share a path, keyed by HTTP method, and the {@code Allow} header value for that path. */
     public record Resource(String path, Map<String, Route> byMethod, String allow) {
         private boolean matchesWildcard(String requested) {
             int star = path.indexOf('*');
@@ -30,9 +27,7 @@ public final class RouteTable {
                     && requested.endsWith(path.substring(star + 1));
         }
 
-        /**
-         * Returns the part of the requested path that follows the prefix or matches the wildcard.
-         */
+        /** Returns the part of the requested path that follows the prefix or matches the wildcard. */
         public String restOf(String requested) {
             int star = path.indexOf('*');
             if (star >= 0) {
@@ -49,23 +44,23 @@ public final class RouteTable {
     private RouteTable(List<Route> routes) {
         var grouped = new TreeMap<String, Map<String, Route>>();
         for (Route route : routes) {
-            Route duplicate =
-                    grouped.computeIfAbsent(route.path(), path -> new HashMap<>())
-                            .put(route.method(), route);
+            Route duplicate = grouped.computeIfAbsent(route.path(), path -> new HashMap<>())
+                    .put(route.method(), route);
             if (duplicate != null) {
-                throw new IllegalStateException(
-                        "duplicate route: " + route.method() + " " + route.path());
+                throw new IllegalStateException("duplicate route: " + route.method() + " " + route.path());
             }
         }
         var resources = new HashMap<String, Resource>();
-        grouped.forEach((path, byMethod) ->
-                resources.put(path, new Resource(path, byMethod, allow(byMethod.keySet()))));
+        grouped.forEach(
+                (path, byMethod) -> resources.put(path, new Resource(path, byMethod, allow(byMethod.keySet()))));
         byPath = Map.copyOf(resources);
-        wildcardResources =
-                resources.values().stream()
-                        .filter(resource -> resource.path().contains("*"))
-                        .toList();
-        maxDepth = byPath.keySet().stream().mapToInt(RouteTable::countSlashes).max().orElse(0);
+        wildcardResources = resources.values().stream()
+                .filter(resource -> resource.path().contains("*"))
+                .toList();
+        maxDepth = byPath.keySet().stream()
+                .mapToInt(RouteTable::countSlashes)
+                .max()
+                .orElse(0);
     }
 
     public static Builder builder() {

@@ -3,9 +3,8 @@ package registry.agent.http.route;
 import registry.rpc.StreamingBody;
 
 /**
- * A response body with no natural end, such as the log stream. The thread that writes the body is
- * interrupted when the client disconnects or the agent shuts down. The body must then stop writing,
- * and the response is completed normally.
+ * A response body with no natural end, such as the log stream. The thread that writes the body is interrupted when the
+ * client disconnects or the agent shuts down. The body must then stop writing, and the response is completed normally.
  */
 public interface UnboundedBody extends StreamingBody {
 

@@ -9,23 +9,14 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import registry.common.net.PercentEncoding;
 
-/**
- * Decoding and normalization of URL paths and parameters, compatible with Go's net/http and
- * net/url.
- */
+/** Decoding and normalization of URL paths and parameters, compatible with Go's net/http and net/url. */
 public final class UrlCodec {
-    /**
-     * Letters, marks, numbers, punctuation, symbols and the ASCII space, as in Go's {@code
-     * unicode.IsPrint}.
-     */
-    private static final Pattern PRINTABLE =
-            Pattern.compile("[ -~\\p{L}\\p{M}\\p{N}\\p{P}\\p{S}]*+");
+    /** Letters, marks, numbers, punctuation, symbols and the ASCII space, as in Go's {@code unicode.IsPrint}. */
+    private static final Pattern PRINTABLE = Pattern.compile("[ -~\\p{L}\\p{M}\\p{N}\\p{P}\\p{S}]*+");
 
     private UrlCodec() {}
 
-    /**
-     * Decodes a percent-encoded path. Returns null if the encoding is malformed or is not UTF-8.
-     */
+    /** Decodes a percent-encoded path. Returns null if the encoding is malformed or is not UTF-8. */
     public static @Nullable String decodePath(String raw) {
         if (raw.indexOf('%') < 0) {
             return raw;
@@ -36,8 +27,8 @@ public final class UrlCodec {
     }
 
     /**
-     * Decodes a parameter name or value, treating {@code +} as a space. Returns null if the
-     * percent-encoding is malformed.
+     * Decodes a parameter name or value, treating {@code +} as a space. Returns null if the percent-encoding is
+     * malformed.
      */
     public static @Nullable String decodeQuery(String raw) {
         if (raw.indexOf('%') < 0 && raw.indexOf('+') < 0) {
@@ -46,8 +37,7 @@ public final class UrlCodec {
         return decodeUtf8(PercentEncoding.decode(raw.replace('+', ' ')), CodingErrorAction.REPLACE);
     }
 
-    private static @Nullable String decodeUtf8(
-            byte @Nullable [] bytes, CodingErrorAction onMalformed) {
+    private static @Nullable String decodeUtf8(byte @Nullable [] bytes, CodingErrorAction onMalformed) {
         try {
             return bytes == null
                     ? null

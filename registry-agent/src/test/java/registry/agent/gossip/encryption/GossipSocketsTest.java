@@ -42,13 +42,12 @@ class GossipSocketsTest {
     private static final String KEY_TWO = "i0P+gFTkLPg0h53eNYjydg==";
 
     /** The JGroups connection header: cookie, version, address length and address. */
-    private static final byte[] CONNECTION_HEADER =
-            ByteBuffer.allocate(15)
-                    .put("bela".getBytes(US_ASCII))
-                    .putShort((short) 5)
-                    .putShort((short) 7)
-                    .put(new byte[] {4, 127, 0, 0, 1, 1, 2})
-                    .array();
+    private static final byte[] CONNECTION_HEADER = ByteBuffer.allocate(15)
+            .put("bela".getBytes(US_ASCII))
+            .putShort((short) 5)
+            .putShort((short) 7)
+            .put(new byte[] {4, 127, 0, 0, 1, 1, 2})
+            .array();
 
     private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(30);
 
@@ -65,14 +64,10 @@ class GossipSocketsTest {
     }
 
     private static Keyring keyring(String key, IpNetwork... allowed) throws IOException {
-        return Keyring.of(
-                new Keyring.Config(key, true, true, false, false, List.of(allowed)), null);
+        return Keyring.of(new Keyring.Config(key, true, true, false, false, List.of(allowed)), null);
     }
 
-    /**
-     * A member that listens on a loopback port and records each connection that passes the
-     * handshake.
-     */
+    /** A member that listens on a loopback port and records each connection that passes the handshake. */
     private final class Host {
         final GossipSockets sockets;
         final ServerSocket serverSocket;
@@ -102,7 +97,8 @@ class GossipSocketsTest {
             return (InetSocketAddress) serverSocket.getLocalSocketAddress();
         }
 
-        @Nullable Socket next() throws InterruptedException {
+        @Nullable
+        Socket next() throws InterruptedException {
             Socket socket = admitted.poll(WAKEUP_SECONDS, SECONDS);
             if (socket != null) {
                 opened.push(socket);
@@ -139,10 +135,8 @@ class GossipSocketsTest {
     void rejectsPeerOutsideAllowedNetworks() throws Exception {
         var closed = new Host(keyring(KEY_ONE, IpNetwork.parse("10.0.0.0/8")));
         var open = new Host(keyring(KEY_ONE, IpNetwork.parse("127.0.0.0/8")));
-        GossipSockets sockets =
-                new GossipSockets(keyring(KEY_ONE), _ -> ProbeResult.NOT_FOUND, HANDSHAKE_TIMEOUT);
-        assertThatThrownBy(() -> sockets.probe(closed.address(), 10_000))
-                .isInstanceOf(IOException.class);
+        GossipSockets sockets = new GossipSockets(keyring(KEY_ONE), _ -> ProbeResult.NOT_FOUND, HANDSHAKE_TIMEOUT);
+        assertThatThrownBy(() -> sockets.probe(closed.address(), 10_000)).isInstanceOf(IOException.class);
         sockets.probe(open.address(), 10_000);
         dial(sockets, open);
         assertThat(open.next()).isNotNull();
@@ -207,8 +201,8 @@ class GossipSocketsTest {
     }
 
     /**
-     * Reads one byte from the socket and returns whether the peer has closed or reset the
-     * connection. Returns false if data arrives or the read times out.
+     * Reads one byte from the socket and returns whether the peer has closed or reset the connection. Returns false if
+     * data arrives or the read times out.
      */
     private static boolean isClosedByPeer(Socket socket) {
         try {
@@ -237,8 +231,7 @@ class GossipSocketsTest {
                 .isInstanceOf(HandshakeRejectedException.class)
                 .hasMessageStartingWith("No installed keys could decrypt the message");
         assertThatThrownBy(() -> socketsWith(Keyring.off()).probe(encrypted.address(), 9_000))
-                .hasMessage(
-                        "the peer requires encryption, but this node does not use a gossip key (encrypt)");
+                .hasMessage("the peer requires encryption, but this node does not use a gossip key (encrypt)");
         assertThatThrownBy(() -> socketsWith(keyring(KEY_ONE)).probe(plain.address(), 9_000))
                 .hasMessage("this node has a gossip key (encrypt), but the peer has none");
         assertThat(encrypted.admitted).isEmpty();
@@ -297,9 +290,8 @@ class GossipSocketsTest {
     }
 
     /**
-     * Clients that connect and send nothing must not delay other connections. Handshakes therefore
-     * run concurrently. Otherwise each silent client would block the JGroups acceptor thread for
-     * two seconds.
+     * Clients that connect and send nothing must not delay other connections. Handshakes therefore run concurrently.
+     * Otherwise each silent client would block the JGroups acceptor thread for two seconds.
      */
     @Test
     void silentClientsDoNotBlockOtherConnections() throws Exception {
@@ -350,28 +342,21 @@ class GossipSocketsTest {
     }
 
     /**
-     * The kernel completes the TCP handshake even if the peer process is frozen, so the gossip
-     * handshake needs its own timeout.
+     * The kernel completes the TCP handshake even if the peer process is frozen, so the gossip handshake needs its own
+     * timeout.
      */
     @Test
     void connectTimesOutWhenPeerIsFrozen() throws Exception {
         try (var frozen = new ServerSocket(0, 5, LOOPBACK)) {
-            Socket socket =
-                    new GossipSockets(
-                                    keyring(KEY_ONE),
-                                    _ -> ProbeResult.NOT_FOUND,
-                                    SHORT_HANDSHAKE_TIMEOUT)
-                            .createSocket("test");
+            Socket socket = new GossipSockets(keyring(KEY_ONE), _ -> ProbeResult.NOT_FOUND, SHORT_HANDSHAKE_TIMEOUT)
+                    .createSocket("test");
             opened.push(socket);
             assertThatThrownBy(() -> socket.connect(frozen.getLocalSocketAddress(), 2_000))
                     .isInstanceOf(IOException.class);
         }
     }
 
-    /**
-     * If a peer stops reading, writes to that peer must fail once the send queue is full, instead
-     * of blocking.
-     */
+    /** If a peer stops reading, writes to that peer must fail once the send queue is full, instead of blocking. */
     @Test
     void closesConnectionWhenPeerDoesNotRead() throws Exception {
         for (Keyring ring : List.of(keyring(KEY_ONE), Keyring.off())) {
@@ -380,13 +365,12 @@ class GossipSocketsTest {
             assertThat(host.next()).isNotNull();
             byte[] payload = new byte[60_000];
             long startNanos = System.nanoTime();
-            assertThatThrownBy(
-                            () -> {
-                                for (int i = 0; i < 10_000; i++) {
-                                    socket.getOutputStream().write(payload);
-                                    socket.getOutputStream().flush();
-                                }
-                            })
+            assertThatThrownBy(() -> {
+                        for (int i = 0; i < 10_000; i++) {
+                            socket.getOutputStream().write(payload);
+                            socket.getOutputStream().flush();
+                        }
+                    })
                     .hasMessage("send queue is full because the peer is not reading");
             assertThat(System.nanoTime() - startNanos).isLessThan(WAKEUP_TIMEOUT.toNanos());
             assertThat(socket.isClosed()).isTrue();
@@ -419,12 +403,11 @@ class GossipSocketsTest {
         ring.install(KEY_ONE);
         var host = new Host(ring);
         try (var socket = new Socket(LOOPBACK, host.address().getPort())) {
-            Handshake.Session session =
-                    Handshake.dial(
-                            Handshake.Context.GOSSIP,
-                            keyring(KEY_ONE).all(),
-                            socket.getInputStream(),
-                            socket.getOutputStream());
+            Handshake.Session session = Handshake.dial(
+                    Handshake.Context.GOSSIP,
+                    keyring(KEY_ONE).all(),
+                    socket.getInputStream(),
+                    socket.getOutputStream());
             // Remove the key before sending the connection header. The host has not registered the
             // connection yet, because it does so only after reading the header.
             ring.remove(KEY_ONE);
@@ -455,7 +438,9 @@ class GossipSocketsTest {
         }
         dial(socketsWith(keyring(KEY_ONE)), host);
         assertThat(host.next()).as("seed %d", seed).isNotNull();
-        awaitWakeUp().untilAsserted(() -> assertThat(host.admitted).as("seed %d", seed).isEmpty());
+        awaitWakeUp()
+                .untilAsserted(
+                        () -> assertThat(host.admitted).as("seed %d", seed).isEmpty());
     }
 
     private static GossipSockets socketsWith(Keyring ring) {

@@ -12,30 +12,20 @@ class KeyringManagerTest {
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 
     /**
-     * Removing a key closes the connections that use it, and a keyring request on such a connection
-     * is lost. The manager must therefore resend requests that get no response.
+     * Removing a key closes the connections that use it, and a keyring request on such a connection is lost. The
+     * manager must therefore resend requests that get no response.
      */
     @Test
     void retriesRequestWhenMemberDoesNotRespond() throws Exception {
-        try (var manager =
-                new KeyringManager(
-                        Keyring.of(
-                                new Keyring.Config(KEY, true, true, false, true, List.of()), null),
-                        "a")) {
+        try (var manager = new KeyringManager(
+                Keyring.of(new Keyring.Config(KEY, true, true, false, true, List.of()), null), "a")) {
             List<KeyringRequest> requests = new ArrayList<>();
-            KeyringReport report =
-                    manager.run(
-                            KeyringOp.LIST,
-                            "",
-                            Set.of("b"),
-                            request -> {
-                                requests.add(request);
-                                if (requests.size() > 1) {
-                                    manager.onResponse(
-                                            new KeyringResponse(
-                                                    request.round(), "b", "", List.of(KEY)));
-                                }
-                            });
+            KeyringReport report = manager.run(KeyringOp.LIST, "", Set.of("b"), request -> {
+                requests.add(request);
+                if (requests.size() > 1) {
+                    manager.onResponse(new KeyringResponse(request.round(), "b", "", List.of(KEY)));
+                }
+            });
             assertThat(report.errors()).isEmpty();
             assertThat(report.keys()).containsEntry(KEY, 2);
         }

@@ -25,8 +25,7 @@ class MemberTableTest {
         return record("N2", incarnation, version, state, since);
     }
 
-    private static MemberRecord record(
-            String name, long incarnation, long version, State state, long since) {
+    private static MemberRecord record(String name, long incarnation, long version, State state, long since) {
         return new MemberRecord(
                 "id",
                 name,
@@ -65,7 +64,9 @@ class MemberTableTest {
         table.merge(TestRecords.member("a", "10.0.0.1", 8301), 10);
         table.merge(TestRecords.member("b", "10.0.0.2", 8301).withState(State.FAILED, 10), 10);
         table.merge(
-                TestRecords.member("c", "10.0.0.3", 8301).withState(State.LEFT, 10).markPruned(),
+                TestRecords.member("c", "10.0.0.3", 8301)
+                        .withState(State.LEFT, 10)
+                        .markPruned(),
                 10);
         table.putLocal(TestRecords.member("d", "10.0.0.4", 8301).withState(State.STARTING, 10));
         table.merge(TestRecords.member("e", "10.0.0.5", 8301), 10);
@@ -121,8 +122,7 @@ class MemberTableTest {
         assertThat(large.merge(live.withState(State.FAILED, 1).markExited(), 1))
                 .as("a failure is recorded in a full table")
                 .isTrue();
-        assertThat(Json.write(GossipMessage.of(live, 0, large.all())).length)
-                .isLessThan(GossipTcp.MAX_MESSAGE_BYTES);
+        assertThat(Json.write(GossipMessage.of(live, 0, large.all())).length).isLessThan(GossipTcp.MAX_MESSAGE_BYTES);
     }
 
     private static MemberRecord padded(String name) {

@@ -9,8 +9,8 @@ record DetectionChecker(Simulation simulation) {
     private static final long ISOLATION_THRESHOLD_MILLIS = 1_000;
 
     /**
-     * How long contact with a node counts as recent. A node must not mark a sender as failed within
-     * this time of receiving its message over a working link.
+     * How long contact with a node counts as recent. A node must not mark a sender as failed within this time of
+     * receiving its message over a working link.
      */
     private static final long RECENT_CONTACT_MILLIS = 1_900;
 
@@ -18,16 +18,15 @@ record DetectionChecker(Simulation simulation) {
     private static final long REFUTATION_DELAY_MILLIS = 1_000;
 
     /**
-     * The number of probes after which the simulation tolerates a false failure during packet loss.
-     * A node may mark a running member as failed if it has sent that member at least this many
-     * probes in the last two seconds.
+     * The number of probes after which the simulation tolerates a false failure during packet loss. A node may mark a
+     * running member as failed if it has sent that member at least this many probes in the last two seconds.
      */
     private static final int MIN_UNANSWERED_PROBES = 5;
 
     /**
-     * Checks an observer's decision to mark a running process, the subject, as failed. Records a
-     * violation if the observer heard from the subject recently over a working link, or if most
-     * other nodes can reach the subject. The method body explains the exceptions.
+     * Checks an observer's decision to mark a running process, the subject, as failed. Records a violation if the
+     * observer heard from the subject recently over a working link, or if most other nodes can reach the subject. The
+     * method body explains the exceptions.
      */
     void check(Process observer, Process subject) {
         long now = simulation.now;
@@ -39,8 +38,7 @@ record DetectionChecker(Simulation simulation) {
         }
         if (simulation.loss > 0
                 && !observer.machine.isServer
-                && countProbes(observer, subject, FailureDetector.REPORTED_FAILURE_TIMEOUT_MILLIS)
-                        == 1) {
+                && countProbes(observer, subject, FailureDetector.REPORTED_FAILURE_TIMEOUT_MILLIS) == 1) {
             // A client agent checks a report about a non-neighbor with one ping; see Suspicions.
             // That ping can be lost while TCP retransmissions delay the refutation.
             return;
@@ -51,9 +49,8 @@ record DetectionChecker(Simulation simulation) {
             return;
         }
         long silent = now - last;
-        String description =
-                "%s marked live node %s as failed, %d ms after its last message"
-                        .formatted(observer.machine, subject.machine, silent);
+        String description = "%s marked live node %s as failed, %d ms after its last message"
+                .formatted(observer.machine, subject.machine, silent);
         // A recent message alone does not prove that the subject is reachable, because the message
         // may have been queued while the observer was frozen. Therefore also check that the link
         // works in both directions.
@@ -80,27 +77,21 @@ record DetectionChecker(Simulation simulation) {
                     && now - other.joined > RECENT_CONTACT_MILLIS
                     && now - other.resumed > RECENT_CONTACT_MILLIS) {
                 all++;
-                boolean reaches =
-                        now - other.lastHeardAt.getOrDefault(subject.id, 0L) < RECENT_CONTACT_MILLIS
-                                && simulation.canSend(subject.machine, machine)
-                                && simulation.canSend(machine, subject.machine)
-                                && simulation.canSend(machine, observer.machine)
-                                && simulation.canSend(observer.machine, machine);
+                boolean reaches = now - other.lastHeardAt.getOrDefault(subject.id, 0L) < RECENT_CONTACT_MILLIS
+                        && simulation.canSend(subject.machine, machine)
+                        && simulation.canSend(machine, subject.machine)
+                        && simulation.canSend(machine, observer.machine)
+                        && simulation.canSend(observer.machine, machine);
                 reachingCount += reaches ? 1 : 0;
             }
         }
-        boolean badLuck =
-                simulation.loss > 0
-                        && countProbes(observer, subject, 2_000) >= MIN_UNANSWERED_PROBES;
+        boolean badLuck = simulation.loss > 0 && countProbes(observer, subject, 2_000) >= MIN_UNANSWERED_PROBES;
         // Indirect probes are not possible without UDP.
-        boolean cutOff =
-                simulation.udpBlocked
-                        && !(simulation.canSend(subject.machine, observer.machine)
-                                && simulation.canSend(observer.machine, subject.machine));
+        boolean cutOff = simulation.udpBlocked
+                && !(simulation.canSend(subject.machine, observer.machine)
+                        && simulation.canSend(observer.machine, subject.machine));
         if (2 * reachingCount > all && !badLuck && !cutOff) {
-            simulation.violation(
-                    "%s; %d of %d other nodes can reach it"
-                            .formatted(description, reachingCount, all));
+            simulation.violation("%s; %d of %d other nodes can reach it".formatted(description, reachingCount, all));
         }
     }
 
@@ -112,9 +103,6 @@ record DetectionChecker(Simulation simulation) {
 
     private boolean isDeaf(Machine observer) {
         return simulation.machines.values().stream()
-                .noneMatch(other ->
-                        other != observer
-                                && other.isResponsive()
-                                && simulation.canSend(other, observer));
+                .noneMatch(other -> other != observer && other.isResponsive() && simulation.canSend(other, observer));
     }
 }

@@ -23,8 +23,7 @@ class FailureDetectorTest {
     private final MemberRecord self = TestRecords.member("n1", "127.0.0.1", 8301);
     private final MemberRecord peer = TestRecords.member("n2", "127.0.0.1", 8302);
     private final LocalClock clock = new LocalClock(START);
-    private final LocalNode node =
-            new LocalNode(self, clock, new MemberTable(60_000, 60_000), new Random(1));
+    private final LocalNode node = new LocalNode(self, clock, new MemberTable(60_000, 60_000), new Random(1));
     private final FailureDetector detector = new FailureDetector(node, FailureTimeouts.DEFAULT);
 
     private final List<Integer> udpPings = new ArrayList<>();
@@ -89,8 +88,7 @@ class FailureDetectorTest {
     /** At 100 ms the neighbor is healthy, and at 2,100 ms it is already being probed. */
     @ParameterizedTest
     @CsvSource({"100, 59, false", "100, 60, true", "2100, 59, false", "2100, 60, true"})
-    void messageEndsSuspicionUnlessItCloselyFollowsALostConnection(
-            int lostAt, int delay, boolean endsSuspicion) {
+    void messageEndsSuspicionUnlessItCloselyFollowsALostConnection(int lostAt, int delay, boolean endsSuspicion) {
         runUntil(lostAt);
         detector.onConnectionLost(peer.socketAddress());
         runUntil(lostAt + delay);
@@ -181,12 +179,7 @@ class FailureDetectorTest {
     @Test
     void reportsMissingHeartbeatsAfterTheSameDelayEachTime() {
         var heartbeat =
-                new Datagram(
-                        Kind.HEARTBEAT,
-                        peer.process(),
-                        self.process(),
-                        self.process(),
-                        peer.socketAddress());
+                new Datagram(Kind.HEARTBEAT, peer.process(), self.process(), self.process(), peer.socketAddress());
         for (int lastHeartbeat : List.of(0, 17_000)) {
             // The response at 11 seconds is the first with overdue heartbeats.
             for (int elapsed = 1_000; elapsed <= 16_000; elapsed += 1_000) {
@@ -214,10 +207,8 @@ class FailureDetectorTest {
 
     private void execute(ProtocolAction action, int now) {
         switch (action) {
-            case ProtocolAction.Send send when send.datagram().kind() == Kind.PING ->
-                    udpPings.add(now);
-            case ProtocolAction.Send send when send.datagram().kind() == Kind.PING_REQ ->
-                    indirectPings.add(now);
+            case ProtocolAction.Send send when send.datagram().kind() == Kind.PING -> udpPings.add(now);
+            case ProtocolAction.Send send when send.datagram().kind() == Kind.PING_REQ -> indirectPings.add(now);
             case ProtocolAction.Ping ping -> {
                 tcpPings.add(now);
                 if (refusesConnections) {

@@ -18,44 +18,40 @@ import registry.agent.gossip.member.MemberTable;
 import registry.agent.gossip.member.TestRecords;
 
 /**
- * Tests how a simulated cluster handles forged records about a live member. The member must refute
- * each record. Nodes that already know the member must never consider it failed or use the forged
- * identity.
+ * Tests how a simulated cluster handles forged records about a live member. The member must refute each record. Nodes
+ * that already know the member must never consider it failed or use the forged identity.
  */
 class ForgedRecordsTest {
     private static final long FORGED_AT_MILLIS = 20_000;
     private static final long END_MILLIS = 50_000;
 
     /**
-     * The wall-clock time at which the forged record is sent. Each simulated host has a random
-     * clock offset, so its clock may be up to one second ahead of this value.
+     * The wall-clock time at which the forged record is sent. Each simulated host has a random clock offset, so its
+     * clock may be up to one second ahead of this value.
      */
     private static final long WALL_MILLIS = 1_000_000 + FORGED_AT_MILLIS;
 
-    private static final long HIGHEST_INCARNATION =
-            WALL_MILLIS + MemberRecord.INCARNATION_MARGIN_MILLIS - 2_000;
+    private static final long HIGHEST_INCARNATION = WALL_MILLIS + MemberRecord.INCARNATION_MARGIN_MILLIS - 2_000;
 
     static Stream<Arguments> forgeries() {
         UUID other = new UUID(7, 7);
-        List<Map<String, Object>> changes =
-                List.of(
-                        Map.of("RpcPort", 9),
-                        Map.of("Address", "10.6.6.6"),
-                        Map.of("Server", false),
-                        Map.of("Metadata", Map.of("heap", "1 full")),
-                        Map.of("State", "LEAVING"),
-                        Map.of("State", "LEFT"),
-                        Map.of("Via", other, "Address", "10.6.6.6"),
-                        Map.of("Via", other, "State", "LEFT"),
-                        Map.of("Via", other, "Name", "renamed"),
-                        Map.of("Via", other, "Metadata", Map.of("heap", "1 full")),
-                        Map.of("Name", "renamed"));
-        List<Map<String, Object>> counters =
-                List.of(
-                        Map.of("Version", Long.MAX_VALUE),
-                        Map.of("Incarnation", HIGHEST_INCARNATION / 2),
-                        Map.of("Incarnation", HIGHEST_INCARNATION),
-                        Map.of("Incarnation", Long.MAX_VALUE));
+        List<Map<String, Object>> changes = List.of(
+                Map.of("RpcPort", 9),
+                Map.of("Address", "10.6.6.6"),
+                Map.of("Server", false),
+                Map.of("Metadata", Map.of("heap", "1 full")),
+                Map.of("State", "LEAVING"),
+                Map.of("State", "LEFT"),
+                Map.of("Via", other, "Address", "10.6.6.6"),
+                Map.of("Via", other, "State", "LEFT"),
+                Map.of("Via", other, "Name", "renamed"),
+                Map.of("Via", other, "Metadata", Map.of("heap", "1 full")),
+                Map.of("Name", "renamed"));
+        List<Map<String, Object>> counters = List.of(
+                Map.of("Version", Long.MAX_VALUE),
+                Map.of("Incarnation", HIGHEST_INCARNATION / 2),
+                Map.of("Incarnation", HIGHEST_INCARNATION),
+                Map.of("Incarnation", Long.MAX_VALUE));
         List<Arguments> all = new ArrayList<>();
         for (Map<String, Object> change : changes) {
             for (Map<String, Object> counter : counters) {
@@ -80,12 +76,9 @@ class ForgedRecordsTest {
         MemberTable victim = simulation.machines.get("n1").process.table;
         MemberRecord real = victim.find("n1").orElseThrow();
         MemberRecord forged = TestRecords.forge(real, fields);
-        ProtocolEvent.Message message =
-                posesAsTheMember
-                        ? new ProtocolEvent.Message(
-                                forged.process(), GossipMessage.of(forged, 0, List.of()))
-                        : new ProtocolEvent.Message(
-                                new UUID(6, 6), GossipMessage.of(null, 0, List.of(forged)));
+        ProtocolEvent.Message message = posesAsTheMember
+                ? new ProtocolEvent.Message(forged.process(), GossipMessage.of(forged, 0, List.of()))
+                : new ProtocolEvent.Message(new UUID(6, 6), GossipMessage.of(null, 0, List.of(forged)));
         simulation.machines.get("n2").process.take(message);
         simulation.machines.get("n4").process.take(message);
 
@@ -93,18 +86,13 @@ class ForgedRecordsTest {
             simulation.runUntil(time);
             for (Simulation.Machine observer : simulation.machines.values()) {
                 MemberRecord seen = observer.process.table.find("n1").orElseThrow();
-                if (!seen.isLive()
-                        || !seen.isSameNode(real)
-                        || seen.rpcPort() != real.rpcPort()
-                        || !seen.server()) {
+                if (!seen.isLive() || !seen.isSameNode(real) || seen.rpcPort() != real.rpcPort() || !seen.server()) {
                     fail("%s has %s at %d ms", observer, seen, time);
                 }
             }
         }
         for (Simulation.Machine observer : simulation.machines.values()) {
-            assertThat(observer.process.table.find("n1"))
-                    .as("%s", observer)
-                    .isEqualTo(victim.find("n1"));
+            assertThat(observer.process.table.find("n1")).as("%s", observer).isEqualTo(victim.find("n1"));
         }
     }
 
@@ -116,32 +104,22 @@ class ForgedRecordsTest {
         simulation.runUntil(FORGED_AT_MILLIS);
         Simulation.Process observer = simulation.machines.get("n2").process;
         MemberRecord real = observer.table.find("n1").orElseThrow();
-        MemberRecord left =
-                TestRecords.forge(
-                        real,
-                        Map.of(
-                                "Via",
-                                new UUID(7, 7),
-                                "State",
-                                "LEFT",
-                                "Incarnation",
-                                real.incarnation() + 2));
+        MemberRecord left = TestRecords.forge(
+                real, Map.of("Via", new UUID(7, 7), "State", "LEFT", "Incarnation", real.incarnation() + 2));
         MemberRecord restart =
-                TestRecords.forge(
-                        real, Map.of("Via", new UUID(8, 8), "Incarnation", real.incarnation() + 1));
+                TestRecords.forge(real, Map.of("Via", new UUID(8, 8), "Incarnation", real.incarnation() + 1));
 
-        observer.take(
-                new ProtocolEvent.Message(
-                        new UUID(6, 6), GossipMessage.of(null, 0, List.of(left, restart))));
+        observer.take(new ProtocolEvent.Message(new UUID(6, 6), GossipMessage.of(null, 0, List.of(left, restart))));
 
         assertThat(observer.table.find("n1").orElseThrow().isLive()).isTrue();
         simulation.runUntil(END_MILLIS);
-        assertThat(observer.table.find("n1").orElseThrow().hasSameIdentity(real)).isTrue();
+        assertThat(observer.table.find("n1").orElseThrow().hasSameIdentity(real))
+                .isTrue();
     }
 
     /**
-     * A node that has just started receives the forged record before the real one, and cannot tell
-     * which of the two is forged. The node must still end up with the real record.
+     * A node that has just started receives the forged record before the real one, and cannot tell which of the two is
+     * forged. The node must still end up with the real record.
      */
     @Test
     void memberRefutesForgedRecordThatArrivesBeforeItsOwn() {
@@ -150,13 +128,10 @@ class ForgedRecordsTest {
         Simulation.Machine newcomer = simulation.add("n2", "n2");
         simulation.runUntil(FORGED_AT_MILLIS);
         MemberTable victim = simulation.machines.get("n1").process.table;
-        MemberRecord forged =
-                TestRecords.forge(victim.find("n1").orElseThrow(), Map.of("RpcPort", 9));
+        MemberRecord forged = TestRecords.forge(victim.find("n1").orElseThrow(), Map.of("RpcPort", 9));
 
         simulation.start(newcomer);
-        newcomer.process.take(
-                new ProtocolEvent.Message(
-                        new UUID(6, 6), GossipMessage.of(null, 0, List.of(forged))));
+        newcomer.process.take(new ProtocolEvent.Message(new UUID(6, 6), GossipMessage.of(null, 0, List.of(forged))));
         simulation.runUntil(END_MILLIS);
 
         assertThat(newcomer.process.table.find("n1")).isEqualTo(victim.find("n1"));

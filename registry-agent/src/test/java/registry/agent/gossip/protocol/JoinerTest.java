@@ -44,9 +44,7 @@ class JoinerTest {
     private void start(int retrySeconds, int retryMax) {
         var policy = new JoinPolicy(Duration.ofSeconds(retrySeconds), retryMax, false);
         var table = new MemberTable(60_000, 60_000);
-        protocol =
-                new MembershipProtocol(
-                        SELF, table, policy, FailureTimeouts.DEFAULT, new Random(1), 0);
+        protocol = new MembershipProtocol(SELF, table, policy, FailureTimeouts.DEFAULT, new Random(1), 0);
         step(new ProtocolEvent.Tick(0));
     }
 
@@ -90,9 +88,8 @@ class JoinerTest {
         runUntil(30_000);
         assertThat(requestTimes()).containsExactly(0L, 1_000L, 3_000L, 7_000L, 15_000L, 23_000L);
         assertThat(actions)
-                .filteredOn(timed ->
-                        timed.action() instanceof ProtocolAction.SendMessage send
-                                && send.message().wantsTable())
+                .filteredOn(timed -> timed.action() instanceof ProtocolAction.SendMessage send
+                        && send.message().wantsTable())
                 .hasSize(1);
     }
 
@@ -192,21 +189,20 @@ class JoinerTest {
     @ParameterizedTest
     @CsvSource({"true, 10", "false, 100"})
     void slowsDownAfterFirstSweepOnlyIfServerIsKnown(boolean isServer, int laterRequests) {
-        joinThroughOneOfHundred(
-                new MemberRecord(
-                        SERVER.id(),
-                        "n2",
-                        "10.0.0.2",
-                        8301,
-                        isServer,
-                        isServer ? 8300 : 0,
-                        SERVER.tags(),
-                        SERVER.metadata(),
-                        SERVER.process(),
-                        1,
-                        1,
-                        State.ALIVE,
-                        0));
+        joinThroughOneOfHundred(new MemberRecord(
+                SERVER.id(),
+                "n2",
+                "10.0.0.2",
+                8301,
+                isServer,
+                isServer ? 8300 : 0,
+                SERVER.tags(),
+                SERVER.metadata(),
+                SERVER.process(),
+                1,
+                1,
+                State.ALIVE,
+                0));
         List<InetSocketAddress> all = addresses("10.0.1.1", 100);
         runUntil(3_000);
         assertThat(contacted(false)).containsAll(all);
@@ -257,7 +253,6 @@ class JoinerTest {
         runUntil(50);
         step(new ProtocolEvent.CheckName(expectsOthers));
         runUntil(5_000);
-        assertThat(timesOf(ProtocolAction.NameChecked.class))
-                .containsExactly(expectsOthers ? 1_050L : 50L);
+        assertThat(timesOf(ProtocolAction.NameChecked.class)).containsExactly(expectsOthers ? 1_050L : 50L);
     }
 }

@@ -36,35 +36,31 @@ class MembershipProtocolTest {
     }
 
     private static MembershipProtocol protocol(MemberRecord self) {
-        var protocol =
-                new MembershipProtocol(
-                        self,
-                        new MemberTable(60_000, 60_000),
-                        new JoinPolicy(Duration.ofSeconds(30), 0, false),
-                        FailureTimeouts.DEFAULT,
-                        new Random(1),
-                        0);
+        var protocol = new MembershipProtocol(
+                self,
+                new MemberTable(60_000, 60_000),
+                new JoinPolicy(Duration.ofSeconds(30), 0, false),
+                FailureTimeouts.DEFAULT,
+                new Random(1),
+                0);
         protocol.step(0, new ProtocolEvent.Tick(0));
         return protocol;
     }
 
     @Test
     void mergeTimeScalesWithTableSize() {
-        CpuTime.assertGrowsWithInput(
-                2_000,
-                n -> {
-                    List<MemberRecord> all = new ArrayList<>();
-                    for (int i = 0; i < n; i++) {
-                        all.add(member("m" + i, 1 + i));
-                    }
-                    MemberRecord other = member("n2", 8302);
-                    byte[] message = Json.write(GossipMessage.of(other, 2, all));
-                    return () -> {
-                        var read = Json.read(message, GossipMessage.class);
-                        protocol(member("n1", 8301))
-                                .step(10, new ProtocolEvent.Message(other.process(), read));
-                    };
-                });
+        CpuTime.assertGrowsWithInput(2_000, n -> {
+            List<MemberRecord> all = new ArrayList<>();
+            for (int i = 0; i < n; i++) {
+                all.add(member("m" + i, 1 + i));
+            }
+            MemberRecord other = member("n2", 8302);
+            byte[] message = Json.write(GossipMessage.of(other, 2, all));
+            return () -> {
+                var read = Json.read(message, GossipMessage.class);
+                protocol(member("n1", 8301)).step(10, new ProtocolEvent.Message(other.process(), read));
+            };
+        });
     }
 
     @ParameterizedTest
@@ -72,10 +68,8 @@ class MembershipProtocolTest {
     void countsRefutationOnlyIfTheReportIsAboutThisProcess(boolean isThisProcess) {
         MemberRecord self = member("n1", 8301);
         MemberRecord other = member("n2", 8302);
-        MemberRecord subject =
-                isThisProcess ? self : TestConfigs.with(self, "process", new UUID(1, 2));
-        MemberRecord report =
-                subject.with(subject.metadata(), subject.incarnation(), 100, State.FAILED, 0);
+        MemberRecord subject = isThisProcess ? self : TestConfigs.with(self, "process", new UUID(1, 2));
+        MemberRecord report = subject.with(subject.metadata(), subject.incarnation(), 100, State.FAILED, 0);
         var message = GossipMessage.of(other, 2, List.of(report));
 
         var actions = protocol(self).step(2, new ProtocolEvent.Message(other.process(), message));
@@ -89,11 +83,7 @@ class MembershipProtocolTest {
         String valid = new String(Json.write(GossipMessage.hello(member("n2", 8302), 2)), UTF_8);
         assertThat(Json.read(valid.getBytes(UTF_8), GossipMessage.class).self()).isNotNull();
         for (String json :
-                List.of(
-                        valid.replace("State", "X"),
-                        valid.replace("Via", "X"),
-                        "{\"KeyringRequest\":{}}",
-                        "null")) {
+                List.of(valid.replace("State", "X"), valid.replace("Via", "X"), "{\"KeyringRequest\":{}}", "null")) {
             assertThatThrownBy(() -> Json.read(json.getBytes(UTF_8), GossipMessage.class))
                     .isInstanceOf(UncheckedIOException.class);
         }
@@ -108,8 +98,7 @@ class MembershipProtocolTest {
             MemberRecord other = member("n" + i, 8300 + i);
             MemberRecord dead = self.with(self.metadata(), 1, 1, State.FAILED, 0);
             var report = GossipMessage.of(other, 2, List.of(dead));
-            for (ProtocolAction output :
-                    protocol.step(10L * i, new ProtocolEvent.Message(other.process(), report))) {
+            for (ProtocolAction output : protocol.step(10L * i, new ProtocolEvent.Message(other.process(), report))) {
                 if (output instanceof ProtocolAction.SendMessage(var to, GossipMessage response)
                         && to.contains(other.socketAddress())
                         && response.self() != null) {
@@ -121,8 +110,8 @@ class MembershipProtocolTest {
     }
 
     /**
-     * Verifies that a node accepts a refutation that another member forwards. The suspected member
-     * may be unable to reach the node directly.
+     * Verifies that a node accepts a refutation that another member forwards. The suspected member may be unable to
+     * reach the node directly.
      */
     @ParameterizedTest
     @EnumSource(names = {"FAILED", "LEFT"})
@@ -133,20 +122,19 @@ class MembershipProtocolTest {
             others.add(member("n" + i, 8300 + i));
         }
         Set<UUID> watched = Neighbors.of(self.process(), others).all().keySet();
-        MemberRecord suspect =
-                others.stream().filter(o -> !watched.contains(o.process())).findFirst().get();
+        MemberRecord suspect = others.stream()
+                .filter(o -> !watched.contains(o.process()))
+                .findFirst()
+                .get();
         MemberRecord refutation = suspect.with(suspect.metadata(), 1, 1, State.ALIVE, 0);
         MembershipProtocol protocol = protocol(self);
         UUID from = watched.iterator().next();
         protocol.step(1, new ProtocolEvent.Message(from, GossipMessage.of(null, 0, others)));
         var failure = GossipMessage.of(null, 0, List.of(suspect.withState(reportedState, 0)));
         assertThat(protocol.step(2, new ProtocolEvent.Message(from, failure)))
-                .anyMatch(output ->
-                        output instanceof ProtocolAction.SendMessage(var to, var message)
-                                && to.contains(suspect.socketAddress()));
-        protocol.step(
-                300,
-                new ProtocolEvent.Message(from, GossipMessage.of(null, 0, List.of(refutation))));
+                .anyMatch(output -> output instanceof ProtocolAction.SendMessage(var to, var message)
+                        && to.contains(suspect.socketAddress()));
+        protocol.step(300, new ProtocolEvent.Message(from, GossipMessage.of(null, 0, List.of(refutation))));
         for (long now = protocol.wakeAt(); now < 2_000; now = protocol.wakeAt()) {
             assertThat(protocol.step(now, new ProtocolEvent.Tick(now)))
                     .noneMatch(output -> output instanceof ProtocolAction.Log);
@@ -186,14 +174,11 @@ class MembershipProtocolTest {
     void logsNameConflictOnceBeforeItIsConfirmed() {
         MembershipProtocol protocol = protocol(member("n1", 8301));
         MemberRecord older = TestRecords.forge(member("n2", 8302), Map.of("Name", "n1"));
-        var claim =
-                new ProtocolEvent.Message(
-                        older.process(), GossipMessage.of(older, 60_000, List.of()));
+        var claim = new ProtocolEvent.Message(older.process(), GossipMessage.of(older, 60_000, List.of()));
 
         assertThat(protocol.step(10, claim))
-                .anyMatch(output ->
-                        output instanceof ProtocolAction.Log entry
-                                && entry.line().contains(older.nameConflictMessage()));
+                .anyMatch(output -> output instanceof ProtocolAction.Log entry
+                        && entry.line().contains(older.nameConflictMessage()));
         assertThat(protocol.step(510, claim)).noneMatch(ProtocolAction.Log.class::isInstance);
     }
 
@@ -202,21 +187,11 @@ class MembershipProtocolTest {
     void onlyACloneStopsAnEstablishedAgent(boolean isEstablished, boolean isClone, boolean stops) {
         MemberRecord self = member("n1", 8301);
         var policy = new JoinPolicy(Duration.ofSeconds(30), 0, isEstablished);
-        var protocol =
-                new MembershipProtocol(
-                        self,
-                        new MemberTable(60_000, 60_000),
-                        policy,
-                        FailureTimeouts.DEFAULT,
-                        new Random(1),
-                        0);
-        MemberRecord older =
-                TestRecords.forge(
-                        member(isClone ? "n1" : "n2", 8302),
-                        Map.of("Name", "n1", "Via", new UUID(1, 1).toString()));
-        var claim =
-                new ProtocolEvent.Message(
-                        older.process(), GossipMessage.of(older, 60_000, List.of()));
+        var protocol = new MembershipProtocol(
+                self, new MemberTable(60_000, 60_000), policy, FailureTimeouts.DEFAULT, new Random(1), 0);
+        MemberRecord older = TestRecords.forge(
+                member(isClone ? "n1" : "n2", 8302), Map.of("Name", "n1", "Via", new UUID(1, 1).toString()));
+        var claim = new ProtocolEvent.Message(older.process(), GossipMessage.of(older, 60_000, List.of()));
         protocol.step(0, new ProtocolEvent.Tick(0));
         protocol.step(0, new ProtocolEvent.CheckName(true));
 
@@ -256,24 +231,23 @@ class MembershipProtocolTest {
         MemberRecord self = member("n1", 8301);
         MemberRecord other = member("n2", 8302);
         MembershipProtocol protocol = protocol(self);
-        protocol.step(
-                2,
-                new ProtocolEvent.Message(other.process(), GossipMessage.of(other, 2, List.of())));
+        protocol.step(2, new ProtocolEvent.Message(other.process(), GossipMessage.of(other, 2, List.of())));
         protocol.step(10, new ProtocolEvent.ConnectionLost(other.socketAddress()));
         // The first ping arrives right after the connection was lost. The member may have sent this
         // ping before the loss, so the ping does not prove that the member is still alive.
-        assertThat(protocol.step(11, new ProtocolEvent.Ping(other.process(), false))).isEmpty();
+        assertThat(protocol.step(11, new ProtocolEvent.Ping(other.process(), false)))
+                .isEmpty();
         assertThat(protocol.step(200, new ProtocolEvent.Ping(other.process(), false)))
-                .anyMatch(output ->
-                        output instanceof ProtocolAction.SendMessage(var to, GossipMessage message)
-                                && to.contains(other.socketAddress())
-                                && message.self() != null);
-        assertThat(protocol.step(201, new ProtocolEvent.Ping(other.process(), false))).isEmpty();
+                .anyMatch(output -> output instanceof ProtocolAction.SendMessage(var to, GossipMessage message)
+                        && to.contains(other.socketAddress())
+                        && message.self() != null);
+        assertThat(protocol.step(201, new ProtocolEvent.Ping(other.process(), false)))
+                .isEmpty();
     }
 
     /**
-     * Simulates a firewall that opens the gossip port only for TCP. A stateful firewall still lets
-     * responses to outgoing datagrams through, so the test runs with and without these responses.
+     * Simulates a firewall that opens the gossip port only for TCP. A stateful firewall still lets responses to
+     * outgoing datagrams through, so the test runs with and without these responses.
      */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
@@ -300,9 +274,7 @@ class MembershipProtocolTest {
         }
         assertThat(reports.values()).containsExactly(new ProtocolAction.HeartbeatsMissing(other));
         assertThat(reports.keySet()).allMatch(time -> time > 15_000 && time < 25_000);
-        var heartbeat =
-                new Datagram(
-                        Kind.HEARTBEAT, id, self.process(), self.process(), other.socketAddress());
+        var heartbeat = new Datagram(Kind.HEARTBEAT, id, self.process(), self.process(), other.socketAddress());
         protocol.step(40_000, new ProtocolEvent.Packet(heartbeat, other.socketAddress()));
         assertThat(protocol.step(41_000, new ProtocolEvent.Tick(41_000)))
                 .contains(new ProtocolAction.HeartbeatsMissing(null));

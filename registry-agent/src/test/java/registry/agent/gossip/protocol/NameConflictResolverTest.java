@@ -20,8 +20,8 @@ class NameConflictResolverTest {
     }
 
     /**
-     * Simulates another process that claims this node's name every half second. Returns one value
-     * for each claim, which is true if this node must stop.
+     * Simulates another process that claims this node's name every half second. Returns one value for each claim, which
+     * is true if this node must stop.
      */
     private List<Boolean> claims(int seconds) {
         var results = new ArrayList<Boolean>();
@@ -72,8 +72,8 @@ class NameConflictResolverTest {
     }
 
     /**
-     * If two nodes with the same name start at the same time, both pass the name check at startup.
-     * A server accepts only one of them. The other node must stop.
+     * If two nodes with the same name start at the same time, both pass the name check at startup. A server accepts
+     * only one of them. The other node must stop.
      */
     @Test
     void givesUpWhenNoServerHasAcceptedNode() {
@@ -83,9 +83,9 @@ class NameConflictResolverTest {
     }
 
     /**
-     * If the other members respond too late, a node completes its startup without them. The node
-     * must still count as accepted once it has had neighbors for more than 10.5 seconds. That time
-     * is the conflict timeout plus the quiet period.
+     * If the other members respond too late, a node completes its startup without them. The node must still count as
+     * accepted once it has had neighbors for more than 10.5 seconds. That time is the conflict timeout plus the quiet
+     * period.
      */
     @Test
     void acceptsNodeSomeTimeAfterItFindsNeighbors() {
@@ -119,12 +119,10 @@ class NameConflictResolverTest {
     @Test
     void givesUpWhenNameHolderIsFoundAfterStartup() {
         assertThat(resolver.proceedAt(false, now)).isEqualTo(now);
-        everyHalfSecond(
-                8,
-                () -> {
-                    resolver.onNeighborsPresent(now);
-                    resolver.onClaim(now);
-                });
+        everyHalfSecond(8, () -> {
+            resolver.onNeighborsPresent(now);
+            resolver.onClaim(now);
+        });
         assertThat(resolver.isAccepted()).isFalse();
         assertThat(claims(1)).contains(true);
     }

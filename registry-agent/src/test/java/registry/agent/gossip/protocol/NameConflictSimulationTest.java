@@ -47,8 +47,7 @@ class NameConflictSimulationTest {
     void replacementStaysAliveWhenOldHostLeavesWhileItReconnects() {
         forEachSeed(site -> {
             site.replace("9", "20");
-            site.simulation.in(
-                    site.simulation.random.nextInt(1_500), () -> site.simulation.leave(site.old));
+            site.simulation.in(site.simulation.random.nextInt(1_500), () -> site.simulation.leave(site.old));
             site.assertKeepsName(site.second);
         });
     }
@@ -75,8 +74,7 @@ class NameConflictSimulationTest {
         "second host publishes no index, 0, ",
         "index is malformed, 9, 99999999999999999999"
     })
-    void oldHostWinsItsNameBack(
-            String reason, @Nullable String oldIndex, @Nullable String secondIndex) {
+    void oldHostWinsItsNameBack(String reason, @Nullable String oldIndex, @Nullable String secondIndex) {
         forEachSeed(site -> {
             site.replace(oldIndex, secondIndex);
             site.assertGainsName(site.old);
@@ -107,23 +105,20 @@ class NameConflictSimulationTest {
     void lostUpdateIsRecoveredWhileNodeKeepsBeingRewritten() {
         forEachSeed(site -> {
             site.rewriteNode(site.old);
-            MemberRecord departed =
-                    TestRecords.forge(
-                                    site.records().getFirst(),
-                                    Map.of(
-                                            "Name",
-                                            "gone",
-                                            "ID",
-                                            "id-gone",
-                                            "Via",
-                                            new UUID(1, 1).toString(),
-                                            "Address",
-                                            "10.9.9.9"))
-                            .withState(State.LEFT, site.simulation.now);
+            MemberRecord departed = TestRecords.forge(
+                            site.records().getFirst(),
+                            Map.of(
+                                    "Name",
+                                    "gone",
+                                    "ID",
+                                    "id-gone",
+                                    "Via",
+                                    new UUID(1, 1).toString(),
+                                    "Address",
+                                    "10.9.9.9"))
+                    .withState(State.LEFT, site.simulation.now);
             // Only a table comparison spreads a record that is stored without being gossiped.
-            requireNonNull(site.observers.getFirst().process)
-                    .table
-                    .merge(departed, site.simulation.now);
+            requireNonNull(site.observers.getFirst().process).table.merge(departed, site.simulation.now);
 
             site.rewriteNode(site.old);
 
@@ -139,16 +134,11 @@ class NameConflictSimulationTest {
             for (Machine observer : site.observers) {
                 assertThat(conflictWarnings(observer))
                         .hasSizeBetween(observer.isServer ? 2 : 0, 3)
-                        .allSatisfy(line ->
-                                assertThat(line)
-                                        .contains(
-                                                "node=db",
-                                                " member_address="
-                                                        + site.second.at.getHostString()
-                                                        + ":8301",
-                                                " other_address="
-                                                        + site.old.at.getHostString()
-                                                        + ":8301"));
+                        .allSatisfy(line -> assertThat(line)
+                                .contains(
+                                        "node=db",
+                                        " member_address=" + site.second.at.getHostString() + ":8301",
+                                        " other_address=" + site.old.at.getHostString() + ":8301"));
             }
         });
     }
@@ -168,12 +158,15 @@ class NameConflictSimulationTest {
             site.simulation.start(site.second);
             site.assertGainsName(site.second);
             assertThat(site.observers)
-                    .allSatisfy(observer -> assertThat(conflictWarnings(observer)).isEmpty());
+                    .allSatisfy(
+                            observer -> assertThat(conflictWarnings(observer)).isEmpty());
         });
     }
 
     private static List<String> conflictWarnings(Machine observer) {
-        return observer.warnings.stream().filter(line -> line.contains("name conflict")).toList();
+        return observer.warnings.stream()
+                .filter(line -> line.contains("name conflict"))
+                .toList();
     }
 
     @Test
@@ -236,23 +229,20 @@ class NameConflictSimulationTest {
     void relayedRecordWithForgedIndexIsRefuted() {
         forEachSeed(site -> {
             publish(site.old, CLUSTER, "9");
-            MemberRecord forged =
-                    TestRecords.forge(
-                            site.records().getFirst(),
-                            Map.of(
-                                    "ID",
-                                    "forged",
-                                    "Via",
-                                    new UUID(1, 1).toString(),
-                                    "Address",
-                                    "10.9.9.9",
-                                    "Incarnation",
-                                    site.simulation.now,
-                                    "Metadata",
-                                    Map.of(CLUSTER_ID, CLUSTER, NODE_INDEX, "999")));
-            var message =
-                    new ProtocolEvent.Message(
-                            new UUID(2, 2), GossipMessage.of(null, 0, List.of(forged)));
+            MemberRecord forged = TestRecords.forge(
+                    site.records().getFirst(),
+                    Map.of(
+                            "ID",
+                            "forged",
+                            "Via",
+                            new UUID(1, 1).toString(),
+                            "Address",
+                            "10.9.9.9",
+                            "Incarnation",
+                            site.simulation.now,
+                            "Metadata",
+                            Map.of(CLUSTER_ID, CLUSTER, NODE_INDEX, "999")));
+            var message = new ProtocolEvent.Message(new UUID(2, 2), GossipMessage.of(null, 0, List.of(forged)));
 
             site.observers.forEach(observer -> requireNonNull(observer.process).take(message));
 
@@ -362,8 +352,7 @@ class NameConflictSimulationTest {
                 run(100);
                 assertThat(records())
                         .as("records after %d ms", elapsed)
-                        .allMatch(record ->
-                                record.process().equals(process) && record.state() == State.ALIVE);
+                        .allMatch(record -> record.process().equals(process) && record.state() == State.ALIVE);
             }
             List<MemberRecord> settled = records();
             run(15_000);

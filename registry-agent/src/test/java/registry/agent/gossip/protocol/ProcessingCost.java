@@ -1,8 +1,8 @@
 package registry.agent.gossip.protocol;
 
 /**
- * The CPU time that a simulated node spends on an event or action, in microseconds. The values are
- * estimates for a JVM that has just started and has a core to itself.
+ * The CPU time that a simulated node spends on an event or action, in microseconds. The values are estimates for a JVM
+ * that has just started and has a core to itself.
  */
 final class ProcessingCost {
     private static final long DATAGRAM_MICROS = 20;
@@ -15,15 +15,13 @@ final class ProcessingCost {
     private ProcessingCost() {}
 
     static long of(ProtocolEvent event) {
-        return event instanceof ProtocolEvent.Message(var _, GossipMessage message)
-                ? of(message)
-                : DATAGRAM_MICROS;
+        return event instanceof ProtocolEvent.Message(var _, GossipMessage message) ? of(message) : DATAGRAM_MICROS;
     }
 
     static long of(ProtocolAction action) {
         return switch (action) {
             case ProtocolAction.SendMessage send ->
-                    of(send.message()) + DATAGRAM_MICROS * send.to().size();
+                of(send.message()) + DATAGRAM_MICROS * send.to().size();
             case ProtocolAction.Measure _ -> 0;
             case ProtocolAction.Changed _ -> TABLE_CHANGE_MICROS;
             case ProtocolAction.AwaitsNameHolder _ -> 0;

@@ -10,11 +10,10 @@ import java.util.TreeSet;
 import java.util.stream.IntStream;
 
 /**
- * A generator of random {@link Scenario}s. A scenario from {@code of} injects random faults during
- * the first 38 seconds and gives the cluster time to recover. It then kills one agent and powers
- * off one host, and all members must detect both failures in time. A scenario from {@code
- * ofShortOutages} contains only short outages, which must not cause any node to be marked as
- * failed.
+ * A generator of random {@link Scenario}s. A scenario from {@code of} injects random faults during the first 38 seconds
+ * and gives the cluster time to recover. It then kills one agent and powers off one host, and all members must detect
+ * both failures in time. A scenario from {@code ofShortOutages} contains only short outages, which must not cause any
+ * node to be marked as failed.
  */
 final class RandomPlan {
     private static final double FAULTS_END_SECONDS = 38;
@@ -52,7 +51,8 @@ final class RandomPlan {
     static Scenario ofShortOutages(long seed, boolean large) {
         var random = new Random(seed);
         int nodes = large ? 9 + random.nextInt(20) : 2 + random.nextInt(7);
-        List<Integer> order = new ArrayList<>(IntStream.rangeClosed(1, nodes).boxed().toList());
+        List<Integer> order =
+                new ArrayList<>(IntStream.rangeClosed(1, nodes).boxed().toList());
         Collections.shuffle(order, random);
         var plan = new RandomPlan(random, nodes);
         double at = 10;
@@ -65,18 +65,16 @@ final class RandomPlan {
     }
 
     /**
-     * Generates a scenario in which the nodes tolerate one of two pauses, which may be equal.
-     * Outages below the shorter pause must fail no node, the member lists must converge after a
-     * longer outage, and a dead host must fail as soon as it would with the longer pause.
+     * Generates a scenario in which the nodes tolerate one of two pauses, which may be equal. Outages below the shorter
+     * pause must fail no node, the member lists must converge after a longer outage, and a dead host must fail as soon
+     * as it would with the longer pause.
      */
     static Scenario ofToleratedPauses(long seed, boolean large) {
         var random = new Random(seed);
         var plan = new RandomPlan(random, large ? 9 + random.nextInt(12) : 3 + random.nextInt(6));
         int longest = 10 + random.nextInt(111);
         int shortest = random.nextInt(3) == 0 ? longest : random.nextInt(5, longest);
-        String settings =
-                "tolerate %d all\ntolerate %d %s\n"
-                        .formatted(longest, shortest, plan.pickSeveral());
+        String settings = "tolerate %d all\ntolerate %d %s\n".formatted(longest, shortest, plan.pickSeveral());
         double at = 10;
         for (int i = 0; i < 2; i++) {
             at = plan.addOutage(plan.pick(), at, shortest - 0.05 - random.nextDouble() * 3) + 5;
@@ -130,8 +128,7 @@ final class RandomPlan {
     private String text() {
         lines.sort(Comparator.comparingDouble(Line::at));
         var text = new StringBuilder("nodes " + nodes + "\n");
-        lines.forEach(line ->
-                text.append(String.format(Locale.ROOT, "at %.2f %s%n", line.at(), line.text())));
+        lines.forEach(line -> text.append(String.format(Locale.ROOT, "at %.2f %s%n", line.at(), line.text())));
         return text.toString();
     }
 

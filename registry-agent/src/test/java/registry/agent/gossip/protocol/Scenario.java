@@ -11,8 +11,8 @@ import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 
 /**
- * A script that injects faults into a simulated cluster and asserts the member states that the
- * nodes observe. For example:
+ * A script that injects faults into a simulated cluster and asserts the member states that the nodes observe. For
+ * example:
  *
  * <pre>
  * nodes 5                     # Start the nodes n1 to n5 together.
@@ -22,20 +22,19 @@ import registry.common.identity.MembershipView.State;
  * never n1 n2 see n4 failed   # Neither n1 nor n2 may ever mark n4 as failed.
  * </pre>
  *
- * <p>After {@code at}, a {@code see} assertion can also expect the state {@code alive}, {@code
- * left} or {@code unknown}. The following commands are supported:
+ * <p>After {@code at}, a {@code see} assertion can also expect the state {@code alive}, {@code left} or
+ * {@code unknown}. The following commands are supported:
  *
  * <ul>
- *   <li>{@code kill}, {@code poweroff}, {@code start}, {@code freeze}, {@code thaw} and {@code
- *       leave} NODES apply that action to each node.
+ *   <li>{@code kill}, {@code poweroff}, {@code start}, {@code freeze}, {@code thaw} and {@code leave} NODES apply that
+ *       action to each node.
  *   <li>{@code starve} NODES lets the nodes run only a tenth of the time, until {@code feed} NODES.
  *   <li>{@code slow} FACTOR NODES multiplies the nodes' {@link ProcessingCost}.
  *   <li>{@code replay} NODES delivers the nodes' most recent datagrams to other nodes again.
  *   <li>{@code deafen} NODES drops the nodes' incoming traffic.
  *   <li>{@code mute} NODES drops the nodes' outgoing traffic.
  *   <li>{@code isolate} NODES drops all traffic between these nodes and the rest of the cluster.
- *   <li>{@code cut} A B drops all traffic between two nodes. {@code cut} A to B drops only the
- *       traffic from A to B.
+ *   <li>{@code cut} A B drops all traffic between two nodes. {@code cut} A to B drops only the traffic from A to B.
  *   <li>{@code lose} PERCENT drops that percentage of all packets.
  *   <li>{@code blockudp} drops all datagrams.
  *   <li>{@code heal} removes all network faults.
@@ -44,13 +43,13 @@ import registry.common.identity.MembershipView.State;
  *   <li>{@code none has failed} asserts that no node has been marked as failed so far.
  * </ul>
  *
- * <p>The lines {@code retry_join} COUNT and {@code retry_interval} SECONDS configure all nodes to
- * join the first COUNT nodes at that interval. {@code tolerate} SECONDS NODES sets the pause that
- * these nodes tolerate. The first three nodes are servers.
+ * <p>The lines {@code retry_join} COUNT and {@code retry_interval} SECONDS configure all nodes to join the first COUNT
+ * nodes at that interval. {@code tolerate} SECONDS NODES sets the pause that these nodes tolerate. The first three
+ * nodes are servers.
  *
- * <p>Every scenario also checks that no node is marked as failed while most other nodes can reach
- * it. The check tolerates a few unavoidable cases, such as packet loss that drops every probe.
- * Without network faults, no node may report that UDP is blocked.
+ * <p>Every scenario also checks that no node is marked as failed while most other nodes can reach it. The check
+ * tolerates a few unavoidable cases, such as packet loss that drops every probe. Without network faults, no node may
+ * report that UDP is blocked.
  */
 record Scenario(String text) {
     /** The violations that were found, and the trace of all events if tracing was enabled. */
@@ -76,8 +75,7 @@ record Scenario(String text) {
                             .forEach(machine -> machine.timeouts = timeouts);
                 }
                 case "retry_join" -> simulation.joinAddresses = Integer.parseInt(words[1]);
-                case "retry_interval" ->
-                        simulation.retryInterval = Duration.ofMillis(millis(words[1]));
+                case "retry_interval" -> simulation.retryInterval = Duration.ofMillis(millis(words[1]));
                 case "at" -> {
                     long time = millis(words[1]);
                     end = Math.max(end, time);
@@ -107,13 +105,11 @@ record Scenario(String text) {
         List<String> list = List.of(words);
         int see = list.indexOf("see");
         if (see > 0) {
-            State expected =
-                    words[words.length - 1].equals("unknown")
-                            ? null
-                            : State.valueOf(words[words.length - 1].toUpperCase(Locale.ROOT));
+            State expected = words[words.length - 1].equals("unknown")
+                    ? null
+                    : State.valueOf(words[words.length - 1].toUpperCase(Locale.ROOT));
             for (Machine observer : machines(simulation, list.subList(0, see))) {
-                for (Machine subject :
-                        machines(simulation, list.subList(see + 1, words.length - 1))) {
+                for (Machine subject : machines(simulation, list.subList(see + 1, words.length - 1))) {
                     String difference = simulation.describeMismatch(observer, subject, expected);
                     if (difference != null) {
                         simulation.violation(difference + ": " + line);
@@ -140,8 +136,8 @@ record Scenario(String text) {
         switch (words[0]) {
             case "lose" -> simulation.loss(Integer.parseInt(words[1]));
             case "slow" ->
-                    machines(simulation, list.subList(2, words.length))
-                            .forEach(machine -> machine.slowdown = Integer.parseInt(words[1]));
+                machines(simulation, list.subList(2, words.length))
+                        .forEach(machine -> machine.slowdown = Integer.parseInt(words[1]));
             case "blockudp" -> simulation.blockUdp(true);
             case "heal" -> simulation.heal();
             case "cut" -> {
@@ -164,9 +160,7 @@ record Scenario(String text) {
                 }
             }
             case "clone" -> simulation.start(simulation.machines.get(words[1]));
-            default ->
-                    machines(simulation, arguments)
-                            .forEach(machine -> execute(simulation, words[0], machine, line));
+            default -> machines(simulation, arguments).forEach(machine -> execute(simulation, words[0], machine, line));
         }
     }
 
@@ -221,13 +215,9 @@ record Scenario(String text) {
         for (Simulation.FailureDetection verdict : simulation.detections) {
             if (observers.contains(verdict.observer())
                     && subjects.stream().anyMatch(one -> one.nodeName.equals(verdict.node()))) {
-                simulation.violations.add(
-                        "%.3f %s marked %s as failed: %s"
-                                .formatted(
-                                        verdict.time() / 1_000.0,
-                                        verdict.observer(),
-                                        verdict.node(),
-                                        String.join(" ", words)));
+                simulation.violations.add("%.3f %s marked %s as failed: %s"
+                        .formatted(
+                                verdict.time() / 1_000.0, verdict.observer(), verdict.node(), String.join(" ", words)));
             }
         }
     }

@@ -31,9 +31,9 @@ import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView.State;
 
 /**
- * A cluster of {@link MembershipProtocol} instances with a simulated clock and a network that can
- * drop, delay and partition traffic. Each node needs {@linkplain ProcessingCost time} to handle an
- * event. All times are in milliseconds.
+ * A cluster of {@link MembershipProtocol} instances with a simulated clock and a network that can drop, delay and
+ * partition traffic. Each node needs {@linkplain ProcessingCost time} to handle an event. All times are in
+ * milliseconds.
  */
 final class Simulation {
     /** The time after which an attempt to connect to an unreachable host fails. */
@@ -43,8 +43,8 @@ final class Simulation {
     private static final long MAX_TCP_TIMEOUT_MILLIS = 6_400;
 
     /**
-     * The interval at which simulated TCP retransmits data during a partition. Delayed data arrives
-     * at most this long after the partition heals.
+     * The interval at which simulated TCP retransmits data during a partition. Delayed data arrives at most this long
+     * after the partition heals.
      */
     private static final long RETRANSMISSION_DELAY_MILLIS = 500;
 
@@ -63,16 +63,15 @@ final class Simulation {
     final NavigableSet<Long> healTimes = new TreeSet<>();
 
     /**
-     * The number of hosts that a node contacts to join the cluster. They simulate both the
-     * configured join addresses and the addresses that an agent saves on disk.
+     * The number of hosts that a node contacts to join the cluster. They simulate both the configured join addresses
+     * and the addresses that an agent saves on disk.
      */
     int joinAddresses = 10;
 
     Duration retryInterval = Duration.ofSeconds(30);
     private final boolean traces;
     private final PriorityQueue<Event> events =
-            new PriorityQueue<>(
-                    Comparator.comparingLong(Event::at).thenComparingLong(Event::order));
+            new PriorityQueue<>(Comparator.comparingLong(Event::at).thenComparingLong(Event::order));
     private final Map<InetSocketAddress, Machine> byAddress = new HashMap<>();
     private final Map<UUID, Process> processes = new HashMap<>();
     long now = 1_000_000;
@@ -105,7 +104,8 @@ final class Simulation {
         String nodeId;
 
         /** The seeds of this host, or null to use the first {@link #joinAddresses} hosts. */
-        @Nullable List<Seed> seeds;
+        @Nullable
+        List<Seed> seeds;
 
         /** The warnings that this host's processes have logged. */
         final List<String> warnings = new ArrayList<>();
@@ -116,7 +116,9 @@ final class Simulation {
         /** The timeouts of the next process. */
         FailureTimeouts timeouts = FailureTimeouts.DEFAULT;
 
-        @Nullable Process process;
+        @Nullable
+        Process process;
+
         boolean on = true;
         boolean refused;
         boolean starved;
@@ -125,8 +127,8 @@ final class Simulation {
         int slowdown = 1;
 
         /**
-         * The processes that could observe the last exit of this host's agent. A process qualifies
-         * if it knew the agent as a member and could reach it at that time.
+         * The processes that could observe the last exit of this host's agent. A process qualifies if it knew the agent
+         * as a member and could reach it at that time.
          */
         List<Process> witnesses = List.of();
 
@@ -140,11 +142,8 @@ final class Simulation {
             this.nodeName = nodeName;
             nodeId = "id-" + nodeName;
             isServer = number < 3;
-            at =
-                    new InetSocketAddress(
-                            InetAddress.ofLiteral(
-                                    "10.0.%d.%d".formatted(number / 250, 1 + number % 250)),
-                            8301);
+            at = new InetSocketAddress(
+                    InetAddress.ofLiteral("10.0.%d.%d".formatted(number / 250, 1 + number % 250)), 8301);
         }
 
         boolean isRunning() {
@@ -180,8 +179,8 @@ final class Simulation {
         private long busyUntilMicros;
 
         /**
-         * The number of protocol events that this process has handled. Tests add this number to
-         * {@link #sent} to measure the load on an idle member.
+         * The number of protocol events that this process has handled. Tests add this number to {@link #sent} to
+         * measure the load on an idle member.
          */
         long steps;
 
@@ -192,27 +191,23 @@ final class Simulation {
 
         Process(Machine machine) {
             this.machine = machine;
-            MemberRecord self =
-                    new MemberRecord(
-                            machine.nodeId,
-                            machine.nodeName,
-                            machine.at.getAddress().getHostAddress(),
-                            machine.at.getPort(),
-                            machine.isServer,
-                            8300,
-                            new TreeMap<>(),
-                            new TreeMap<>(),
-                            id,
-                            now,
-                            0,
-                            State.STARTING,
-                            now);
+            MemberRecord self = new MemberRecord(
+                    machine.nodeId,
+                    machine.nodeName,
+                    machine.at.getAddress().getHostAddress(),
+                    machine.at.getPort(),
+                    machine.isServer,
+                    8300,
+                    new TreeMap<>(),
+                    new TreeMap<>(),
+                    id,
+                    now,
+                    0,
+                    State.STARTING,
+                    now);
             var nodeRandom = new Random(random.nextLong());
             var policy = new JoinPolicy(retryInterval, 0, machine.isEstablished);
-            inbox =
-                    new Inbox(
-                            new MembershipProtocol(
-                                    self, table, policy, machine.timeouts, nodeRandom, now));
+            inbox = new Inbox(new MembershipProtocol(self, table, policy, machine.timeouts, nodeRandom, now));
             processes.put(id, this);
         }
 
@@ -244,15 +239,14 @@ final class Simulation {
 
         private void onHandled(ProtocolEvent input) {
             spend(ProcessingCost.of(input));
-            UUID from =
-                    switch (input) {
-                        case ProtocolEvent.Packet packet
-                                when packet.datagram().receiver().equals(id) ->
-                                packet.datagram().source();
-                        case ProtocolEvent.Ping message -> message.from();
-                        case ProtocolEvent.Message message -> message.from();
-                        default -> null;
-                    };
+            UUID from = switch (input) {
+                case ProtocolEvent.Packet packet
+                when packet.datagram().receiver().equals(id) ->
+                    packet.datagram().source();
+                case ProtocolEvent.Ping message -> message.from();
+                case ProtocolEvent.Message message -> message.from();
+                default -> null;
+            };
             if (from != null) {
                 lastHeardAt.put(from, now);
                 lastHeardAny = now;
@@ -282,14 +276,12 @@ final class Simulation {
         private void runAt(long wake) {
             if (wake < nextRun) {
                 nextRun = wake;
-                at(
-                        wake,
-                        () -> {
-                            if (nextRun == wake) {
-                                nextRun = Long.MAX_VALUE;
-                                run();
-                            }
-                        });
+                at(wake, () -> {
+                    if (nextRun == wake) {
+                        nextRun = Long.MAX_VALUE;
+                        run();
+                    }
+                });
             }
         }
 
@@ -360,13 +352,11 @@ final class Simulation {
         machine.process = process;
         machine.left = false;
         addTrace(machine + " starts as " + process.id);
-        in(
-                50 + random.nextInt(50),
-                () -> {
-                    if (process.isAlive()) {
-                        process.listen();
-                    }
-                });
+        in(50 + random.nextInt(50), () -> {
+            if (process.isAlive()) {
+                process.listen();
+            }
+        });
     }
 
     private ProtocolEvent seedsOf(Process process) {
@@ -430,19 +420,17 @@ final class Simulation {
         machine.left = true;
         // A leaving node notifies only its neighbors. If it cannot reach any neighbor, no other
         // process learns that the node has left.
-        Set<UUID> neighbors = Neighbors.of(process.id, process.table.all()).all().keySet();
-        boolean isHeard =
-                reachable(process).stream().anyMatch(other -> neighbors.contains(other.id));
+        Set<UUID> neighbors =
+                Neighbors.of(process.id, process.table.all()).all().keySet();
+        boolean isHeard = reachable(process).stream().anyMatch(other -> neighbors.contains(other.id));
         machine.witnesses = isHeard ? witnesses(process) : List.of();
         addTrace(machine + " leaves");
         process.take(new ProtocolEvent.Leave());
-        in(
-                300,
-                () -> {
-                    if (process.isAlive()) {
-                        kill(machine);
-                    }
-                });
+        in(300, () -> {
+            if (process.isAlive()) {
+                kill(machine);
+            }
+        });
     }
 
     // The following methods simulate the network.
@@ -463,24 +451,20 @@ final class Simulation {
     }
 
     /**
-     * Replays a host's recent datagrams to the other hosts for 20 seconds. The original receiver is
-     * skipped, because its cipher would reject the duplicate.
+     * Replays a host's recent datagrams to the other hosts for 20 seconds. The original receiver is skipped, because
+     * its cipher would reject the duplicate.
      */
     void replay(Machine victim) {
         List<Datagram> recorded = List.copyOf(victim.recorded);
         for (int i = 0; i < 100; i++) {
             Datagram datagram = recorded.get(i % recorded.size());
-            in(
-                    200L * i,
-                    () -> {
-                        for (Machine other : machines.values()) {
-                            if (other != victim
-                                    && other.process != null
-                                    && !other.process.id.equals(datagram.receiver())) {
-                                other.process.take(new ProtocolEvent.Packet(datagram, victim.at));
-                            }
-                        }
-                    });
+            in(200L * i, () -> {
+                for (Machine other : machines.values()) {
+                    if (other != victim && other.process != null && !other.process.id.equals(datagram.receiver())) {
+                        other.process.take(new ProtocolEvent.Packet(datagram, victim.at));
+                    }
+                }
+            });
         }
     }
 
@@ -518,8 +502,8 @@ final class Simulation {
     }
 
     /**
-     * Returns the processes that can reach the given process and have it in their member table. A
-     * process that has just started may not know all members yet.
+     * Returns the processes that can reach the given process and have it in their member table. A process that has just
+     * started may not know all members yet.
      */
     private List<Process> witnesses(Process process) {
         return reachable(process).stream()
@@ -531,14 +515,10 @@ final class Simulation {
         switch (output) {
             case ProtocolAction.Send send -> datagram(process, send.datagram(), send.to());
             case ProtocolAction.SendMessage sendMessage ->
-                    sendMessage
-                            .to()
-                            .forEach(to ->
-                                    message(
-                                            process,
-                                            to,
-                                            new ProtocolEvent.Message(
-                                                    process.id, sendMessage.message())));
+                sendMessage
+                        .to()
+                        .forEach(to ->
+                                message(process, to, new ProtocolEvent.Message(process.id, sendMessage.message())));
             case ProtocolAction.Ping ping -> {
                 Machine to = byAddress.get(ping.to());
                 if (to != null && to.process != null) {
@@ -555,16 +535,12 @@ final class Simulation {
                     ProtocolAction.WrongDatacenter _ -> {}
             case ProtocolAction.HeartbeatsMissing(MemberRecord neighbor) -> {
                 if (neighbor != null && !hadNetworkFault) {
-                    violation(
-                            process.machine
-                                    + " reports that UDP from "
-                                    + neighbor.name()
-                                    + " is blocked");
+                    violation(process.machine + " reports that UDP from " + neighbor.name() + " is blocked");
                 }
             }
             case ProtocolAction.FindSeeds _ -> in(1, () -> process.take(seedsOf(process)));
             case ProtocolAction.NameChecked _ ->
-                    in(random.nextInt(50), () -> process.take(new ProtocolEvent.Started()));
+                in(random.nextInt(50), () -> process.take(new ProtocolEvent.Started()));
             case ProtocolAction.Changed changed -> checkDetections(process);
             case ProtocolAction.GiveUp giveUp -> {
                 addTrace(process.machine + " gives up: " + giveUp.reason());
@@ -578,7 +554,7 @@ final class Simulation {
                 }
             }
             case ProtocolAction.Measure(GossipMetric metric, long value) ->
-                    process.machine.metrics.merge(metric, value, Long::sum);
+                process.machine.metrics.merge(metric, value, Long::sum);
         }
     }
 
@@ -603,19 +579,16 @@ final class Simulation {
         if (udpBlocked || machine == null || !canSend(from.machine, machine) || isLost()) {
             return;
         }
-        in(
-                latency(),
-                () -> {
-                    if (machine.process != null) {
-                        machine.process.take(new ProtocolEvent.Packet(datagram, from.machine.at));
-                    }
-                });
+        in(latency(), () -> {
+            if (machine.process != null) {
+                machine.process.take(new ProtocolEvent.Packet(datagram, from.machine.at));
+            }
+        });
     }
 
     /** Decides in advance how often a message is lost. No loss occurs after the network heals. */
     private long tcpLatency() {
-        long untilHealed =
-                Objects.requireNonNullElse(healTimes.higher(time()), Long.MAX_VALUE) - time();
+        long untilHealed = Objects.requireNonNullElse(healTimes.higher(time()), Long.MAX_VALUE) - time();
         long latency = latency();
         for (long timeout = 200; timeout <= MAX_TCP_TIMEOUT_MILLIS && isLost(); timeout *= 2) {
             if (latency < untilHealed) {
@@ -626,9 +599,8 @@ final class Simulation {
     }
 
     /**
-     * Sends a message over simulated TCP. Messages arrive in order unless a partition delays them.
-     * During a partition, delivery is retried every {@link #RETRANSMISSION_DELAY_MILLIS}, and the
-     * message is dropped after 20 attempts.
+     * Sends a message over simulated TCP. Messages arrive in order unless a partition delays them. During a partition,
+     * delivery is retried every {@link #RETRANSMISSION_DELAY_MILLIS}, and the message is dropped after 20 attempts.
      */
     private void message(Process from, InetSocketAddress to, ProtocolEvent message) {
         from.sent++;
@@ -641,9 +613,7 @@ final class Simulation {
             if (canSend(from.machine, machine) && canSend(machine, from.machine) && !isLost()) {
                 in(2 * latency(), () -> from.take(new ProtocolEvent.ConnectFailed(to, true)));
             } else {
-                in(
-                        CONNECT_TIMEOUT_MILLIS,
-                        () -> from.take(new ProtocolEvent.ConnectFailed(to, false)));
+                in(CONNECT_TIMEOUT_MILLIS, () -> from.take(new ProtocolEvent.ConnectFailed(to, false)));
             }
             return;
         }
@@ -670,8 +640,8 @@ final class Simulation {
     // The following methods check the invariants of the protocol.
 
     /**
-     * Records each member that the observer has newly marked as failed. If the member is in fact
-     * running, also checks whether marking it as failed was justified.
+     * Records each member that the observer has newly marked as failed. If the member is in fact running, also checks
+     * whether marking it as failed was justified.
      */
     private void checkDetections(Process observer) {
         for (MemberRecord member : observer.table.all()) {
@@ -690,25 +660,23 @@ final class Simulation {
     }
 
     /**
-     * Compares the observer's view of the subject with the expected state, and returns a
-     * description of the mismatch. Returns null if the states match or if the observer is not
-     * running.
+     * Compares the observer's view of the subject with the expected state, and returns a description of the mismatch.
+     * Returns null if the states match or if the observer is not running.
      */
-    @Nullable String describeMismatch(Machine observer, Machine subject, @Nullable State expected) {
+    @Nullable
+    String describeMismatch(Machine observer, Machine subject, @Nullable State expected) {
         Process process = observer.process;
         if (process == null) {
             return null;
         }
-        State seen = process.table.find(subject.nodeName).map(MemberRecord::state).orElse(null);
-        return seen == expected
-                ? null
-                : "%s sees %s %s, not %s".formatted(observer, subject, seen, expected);
+        State seen =
+                process.table.find(subject.nodeName).map(MemberRecord::state).orElse(null);
+        return seen == expected ? null : "%s sees %s %s, not %s".formatted(observer, subject, seen, expected);
     }
 
     /**
-     * Records a violation for each responsive node that does not know the true state of a subject.
-     * A subject is skipped if it stopped because of a name conflict, or if no running process could
-     * have observed its exit.
+     * Records a violation for each responsive node that does not know the true state of a subject. A subject is skipped
+     * if it stopped because of a name conflict, or if no running process could have observed its exit.
      */
     void checkAgreement(Collection<Machine> subjects) {
         for (Machine observer : machines.values()) {
@@ -716,15 +684,10 @@ final class Simulation {
                 continue;
             }
             for (Machine subject : subjects) {
-                State expected =
-                        subject.isRunning()
-                                ? State.ALIVE
-                                : subject.left ? State.LEFT : State.FAILED;
-                String difference =
-                        subject.refused ? null : describeMismatch(observer, subject, expected);
+                State expected = subject.isRunning() ? State.ALIVE : subject.left ? State.LEFT : State.FAILED;
+                String difference = subject.refused ? null : describeMismatch(observer, subject, expected);
                 boolean isKnown =
-                        subject.isRunning()
-                                || subject.witnesses.stream().anyMatch(Process::isAlive);
+                        subject.isRunning() || subject.witnesses.stream().anyMatch(Process::isAlive);
                 if (difference != null && isKnown) {
                     violation(difference);
                 }

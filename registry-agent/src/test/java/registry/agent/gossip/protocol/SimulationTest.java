@@ -16,8 +16,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Tests of the membership protocol in a simulated cluster. {@link Scenario} describes the format of
- * the scenario files.
+ * Tests of the membership protocol in a simulated cluster. {@link Scenario} describes the format of the scenario files.
  */
 class SimulationTest {
     private static final int PLANS = Integer.getInteger("plans", 90);
@@ -46,9 +45,7 @@ class SimulationTest {
 
     @Test
     void reportsViolationsOfIncorrectScenario() {
-        var wrong =
-                new Scenario(
-                        """
+        var wrong = new Scenario("""
                         nodes 3
                         at 10 kill n3
                         at 21 n1 see n3 alive
@@ -77,8 +74,8 @@ class SimulationTest {
     }
 
     /**
-     * In these plans, a live member is suspected while its other neighbors are down or frozen, so
-     * they can neither probe the member nor pass a failure report on to it.
+     * In these plans, a live member is suspected while its other neighbors are down or frozen, so they can neither
+     * probe the member nor pass a failure report on to it.
      */
     @ParameterizedTest
     @ValueSource(longs = {1798290207, 1798296161, 1798296696})
@@ -139,9 +136,9 @@ class SimulationTest {
     }
 
     /**
-     * Returns the average number of events handled and messages sent per member per second in an
-     * idle cluster. The members are started one by one over 20 seconds. This method also asserts
-     * that the cluster detects a killed agent and a powered-off host.
+     * Returns the average number of events handled and messages sent per member per second in an idle cluster. The
+     * members are started one by one over 20 seconds. This method also asserts that the cluster detects a killed agent
+     * and a powered-off host.
      */
     private static double inputsAndMessagesPerSecond(int members) {
         var simulation = new Simulation(1, false);
@@ -183,8 +180,7 @@ class SimulationTest {
         }
         Path trace = Path.of("target", "failed-plan.txt");
         Files.write(trace, plan.run(seed, true).trace());
-        throw new AssertionError(
-                "%s%nseed %d, scenario:%n%s%nthe full trace is in %s"
-                        .formatted(String.join("\n", violations), seed, plan.text(), trace));
+        throw new AssertionError("%s%nseed %d, scenario:%n%s%nthe full trace is in %s"
+                .formatted(String.join("\n", violations), seed, plan.text(), trace));
     }
 }

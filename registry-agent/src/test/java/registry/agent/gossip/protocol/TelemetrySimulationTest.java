@@ -44,7 +44,8 @@ class TelemetrySimulationTest {
     void healthyClusterReportsNothing() {
         runSeconds(120);
 
-        assertThat(observers).allSatisfy(observer -> assertThat(observer.metrics).isEmpty());
+        assertThat(observers)
+                .allSatisfy(observer -> assertThat(observer.metrics).isEmpty());
         assertThat(simulation.trace).isEmpty();
     }
 
@@ -79,8 +80,7 @@ class TelemetrySimulationTest {
                 .allSatisfy(neighbor -> {
                     long silence = total(neighbor, SILENCE_MILLIS);
                     assertThat(silence).isBetween(4_000L, 4_900L);
-                    assertThat(neighbor.metrics)
-                            .containsOnly(entry(SUSPICION, 1L), entry(SILENCE_MILLIS, silence));
+                    assertThat(neighbor.metrics).containsOnly(entry(SUSPICION, 1L), entry(SILENCE_MILLIS, silence));
                     assertThat(nearMisses(neighbor))
                             .singleElement()
                             .asString()
@@ -107,13 +107,9 @@ class TelemetrySimulationTest {
 
         assertThat(total(subject, REFUTATION)).isOne();
         for (Machine observer : observers) {
-            assertThat(memberLog(observer))
-                    .containsExactly("failed: node=web", "recovered: node=web");
+            assertThat(memberLog(observer)).containsExactly("failed: node=web", "recovered: node=web");
             assertThat(observer.metrics)
-                    .contains(
-                            entry(SUSPICION, 1L),
-                            entry(MEMBER_FAILED, 1L),
-                            entry(MEMBER_JOINED, 1L))
+                    .contains(entry(SUSPICION, 1L), entry(MEMBER_FAILED, 1L), entry(MEMBER_JOINED, 1L))
                     .doesNotContainKeys(REFUTATION, MEMBER_LEFT);
             assertThat(total(observer, MEMBER_FLAPPED)).isEqualTo(flaps);
         }
@@ -138,10 +134,8 @@ class TelemetrySimulationTest {
         startAfterSeconds(subject, 10);
 
         for (Machine observer : observers) {
-            assertThat(memberLog(observer))
-                    .containsExactly("left: node=web", "restarted: node=web");
-            assertThat(observer.metrics)
-                    .containsOnly(entry(MEMBER_LEFT, 1L), entry(MEMBER_JOINED, 1L));
+            assertThat(memberLog(observer)).containsExactly("left: node=web", "restarted: node=web");
+            assertThat(observer.metrics).containsOnly(entry(MEMBER_LEFT, 1L), entry(MEMBER_JOINED, 1L));
         }
     }
 

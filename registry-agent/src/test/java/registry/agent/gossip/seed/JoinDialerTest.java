@@ -23,13 +23,12 @@ class JoinDialerTest {
 
     /** Returns a dialer for which only {@link #NAME} resolves. */
     private static JoinDialer dialer(int port, String... ips) {
-        RetryJoin.Resolver resolver =
-                host -> {
-                    if (!host.equals(NAME)) {
-                        throw new UnknownHostException(host);
-                    }
-                    return Stream.of(ips).map(InetAddress::ofLiteral).toArray(InetAddress[]::new);
-                };
+        RetryJoin.Resolver resolver = host -> {
+            if (!host.equals(NAME)) {
+                throw new UnknownHostException(host);
+            }
+            return Stream.of(ips).map(InetAddress::ofLiteral).toArray(InetAddress[]::new);
+        };
         return new JoinDialer(
                 new RetryJoin(resolver, List.of(), List.of(), port, null, _ -> false),
                 new GossipSockets(Keyring.off(), _ -> ProbeResult.NOT_FOUND));
@@ -53,16 +52,13 @@ class JoinDialerTest {
     void reportsEveryAddressOfNameWhenNoAgentResponds() throws IOException {
         int port = freePort();
         JoinDialer dialer = dialer(port, "127.0.0.1", "127.0.0.3");
-        assertThatThrownBy(() -> dialer.dialAll(List.of(NAME, "unknown.test")))
-                .hasMessage(
-                        """
+        assertThatThrownBy(() -> dialer.dialAll(List.of(NAME, "unknown.test"))).hasMessage("""
                         3 errors occurred:
                         \t* Failed to join 127.0.0.1: dial tcp 127.0.0.1:%1$d: connect: connection refused
                         \t* Failed to join 127.0.0.3: dial tcp 127.0.0.3:%1$d: connect: connection refused
                         \t* Failed to resolve unknown.test: lookup unknown.test: no such host
 
-                        """
-                                .formatted(port));
+                        """.formatted(port));
         assertThat(dialer.seeds().names()).isEmpty();
     }
 }

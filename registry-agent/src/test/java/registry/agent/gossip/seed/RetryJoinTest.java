@@ -24,7 +24,8 @@ import registry.common.task.VirtualClock;
 class RetryJoinTest {
     private static final InetSocketAddress SELF = address("10.0.0.1", 8301);
 
-    @TempDir private Path directory;
+    @TempDir
+    private Path directory;
 
     private final Map<String, List<String>> names = new HashMap<>();
 
@@ -50,16 +51,13 @@ class RetryJoinTest {
 
     private RetryJoin seeds(String... joinAddresses) {
         return new RetryJoin(
-                this::resolve,
-                List.of(joinAddresses),
-                List.of(),
-                8301,
-                directory.resolve("m.json"),
-                SELF::equals);
+                this::resolve, List.of(joinAddresses), List.of(), 8301, directory.resolve("m.json"), SELF::equals);
     }
 
     private static List<InetSocketAddress> addresses(RetryJoin retryJoin) {
-        return retryJoin.find(_ -> true).toContact().seeds().stream().map(Seed::address).toList();
+        return retryJoin.find(_ -> true).toContact().seeds().stream()
+                .map(Seed::address)
+                .toList();
     }
 
     @Test
@@ -72,8 +70,7 @@ class RetryJoinTest {
                 .containsExactly(address("10.0.0.2", 8301), address("10.0.0.3", 8301));
         names.put("servers.example", List.of("10.0.0.7"));
         names.put("gone.example", List.of("10.0.0.8"));
-        assertThat(addresses(retryJoin))
-                .containsExactly(address("10.0.0.7", 8301), address("10.0.0.8", 9301));
+        assertThat(addresses(retryJoin)).containsExactly(address("10.0.0.7", 8301), address("10.0.0.8", 9301));
     }
 
     @Test
@@ -94,12 +91,12 @@ class RetryJoinTest {
     @Test
     void findsOwnAddressAmongJoinAddresses() {
         names.put("servers.example", List.of("10.0.0.2", "10.0.0.1"));
-        assertThat(seeds("servers.example").find(_ -> true).toContact().includesSelf()).isTrue();
-        assertThat(
-                        seeds("10.0.0.2", "10.0.0.1:9301", "gone.example")
-                                .find(_ -> true)
-                                .toContact()
-                                .includesSelf())
+        assertThat(seeds("servers.example").find(_ -> true).toContact().includesSelf())
+                .isTrue();
+        assertThat(seeds("10.0.0.2", "10.0.0.1:9301", "gone.example")
+                        .find(_ -> true)
+                        .toContact()
+                        .includesSelf())
                 .isFalse();
     }
 
@@ -118,7 +115,8 @@ class RetryJoinTest {
     void doesNotRememberMembersAfterLeaving() {
         RetryJoin seeds = seeds();
         seeds.forget();
-        assertThat(seeds.remember(List.of(TestRecords.member("n2", "10.0.0.2", 8301)))).isFalse();
+        assertThat(seeds.remember(List.of(TestRecords.member("n2", "10.0.0.2", 8301))))
+                .isFalse();
         assertThat(seeds.find(_ -> true).toContact().seeds()).isEmpty();
     }
 
@@ -141,10 +139,7 @@ class RetryJoinTest {
         names.put("10.0.0.2", List.of("10.0.0.2"));
         RetryJoin first = seeds();
         assertThat(first.hasOthers()).isFalse();
-        first.remember(
-                List.of(
-                        TestRecords.member("n1", "10.0.0.1", 8301),
-                        TestRecords.member("n2", "10.0.0.2", 8301)));
+        first.remember(List.of(TestRecords.member("n1", "10.0.0.1", 8301), TestRecords.member("n2", "10.0.0.2", 8301)));
         first.write();
         RetryJoin second = seeds();
         assertThat(second.hasOthers()).isTrue();
@@ -155,8 +150,7 @@ class RetryJoinTest {
                 .containsExactly(Seed.joinAddress(address("10.0.0.2", 8301)));
         assertThat(second.incarnation()).isGreaterThan(first.incarnation());
         // If the clock is behind the stored incarnation, the node increments the stored value.
-        Files.writeString(
-                directory.resolve("m.json"), "{\"Incarnation\": 99999999999999, \"Members\": {}}");
+        Files.writeString(directory.resolve("m.json"), "{\"Incarnation\": 99999999999999, \"Members\": {}}");
         RetryJoin third = seeds();
         assertThat(third.incarnation()).isEqualTo(100_000_000_000_000L);
         third.write();
@@ -172,19 +166,12 @@ class RetryJoinTest {
 
     private RetryJoin withEntry(String entry) {
         var clock = new VirtualClock();
-        var poller =
-                new AutoJoinPoller(
-                        AutoJoinEntry.parse(entry), Duration.ZERO, () -> false, () -> {}, clock);
+        var poller = new AutoJoinPoller(AutoJoinEntry.parse(entry), Duration.ZERO, () -> false, () -> {}, clock);
         poller.start();
         clock.advance(Duration.ZERO);
         names.put("10.0.0.2", List.of("10.0.0.2"));
         return new RetryJoin(
-                this::resolve,
-                List.of(),
-                List.of(poller),
-                8301,
-                directory.resolve("m.json"),
-                SELF::equals);
+                this::resolve, List.of(), List.of(poller), 8301, directory.resolve("m.json"), SELF::equals);
     }
 
     @Test
@@ -209,8 +196,7 @@ class RetryJoinTest {
         first.add("joined.test");
         first.tryWrite();
 
-        assertThat(withEntry("exec=echo 10.0.0.3").names())
-                .containsExactly("joined.test", "exec=echo");
+        assertThat(withEntry("exec=echo 10.0.0.3").names()).containsExactly("joined.test", "exec=echo");
         assertThat(withEntry("exec=false").names()).containsExactly("exec=false");
     }
 

@@ -29,9 +29,8 @@ import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView;
 
 /**
- * A fuzzer for the datagrams and TCP messages that the gossip port receives. Any input that can be
- * decoded is passed to the membership protocol, which must not throw an exception, either
- * immediately or on later ticks.
+ * A fuzzer for the datagrams and TCP messages that the gossip port receives. Any input that can be decoded is passed to
+ * the membership protocol, which must not throw an exception, either immediately or on later ticks.
  */
 public final class GossipFuzzer {
     private static final MemberRecord SELF = TestRecords.member("n1", "127.0.0.1", 1);
@@ -43,36 +42,24 @@ public final class GossipFuzzer {
 
     public static void fuzzerInitialize() throws IOException {
         String key = Base64.getEncoder().encodeToString(new byte[32]);
-        Keyring keyring =
-                Keyring.of(new Keyring.Config(key, false, true, false, true, List.of()), null);
+        Keyring keyring = Keyring.of(new Keyring.Config(key, false, true, false, true, List.of()), null);
         cipher = new DatagramCipher(keyring);
 
         MemberRecord third = TestRecords.member("n3", "::1", 3);
         List<MemberRecord> records = List.of(third, SELF.withState(MembershipView.State.FAILED, 5));
-        var event =
-                new UserEvent(new UUID(1, 1).toString(), "deploy", new byte[1], "", "", "", 1, 1);
-        byte[] datagram =
-                new Datagram(
-                                Datagram.Kind.PING_REQ,
-                                PEER.process(),
-                                SELF.process(),
-                                third.process(),
-                                third.socketAddress())
-                        .encode();
-        List<byte[]> seeds =
-                List.of(
-                        datagram,
-                        new DatagramCipher(keyring).seal(datagram),
-                        Json.write(GossipMessage.hello(third, 2).to(List.of(SELF.id()))),
-                        Json.write(GossipMessage.of(PEER, 2, records)),
-                        Json.write(
-                                GossipMessage.comparison(
-                                        PEER, 2, new GossipMessage.Comparison(0, 1), records)),
-                        Json.write(GossipMessage.event(event).withOriginator(PEER, 2)),
-                        Json.write(
-                                GossipMessage.keyringRequest(
-                                                new KeyringRequest("1", KeyringOp.LIST, ""))
-                                        .withOriginator(PEER, 2)));
+        var event = new UserEvent(new UUID(1, 1).toString(), "deploy", new byte[1], "", "", "", 1, 1);
+        byte[] datagram = new Datagram(
+                        Datagram.Kind.PING_REQ, PEER.process(), SELF.process(), third.process(), third.socketAddress())
+                .encode();
+        List<byte[]> seeds = List.of(
+                datagram,
+                new DatagramCipher(keyring).seal(datagram),
+                Json.write(GossipMessage.hello(third, 2).to(List.of(SELF.id()))),
+                Json.write(GossipMessage.of(PEER, 2, records)),
+                Json.write(GossipMessage.comparison(PEER, 2, new GossipMessage.Comparison(0, 1), records)),
+                Json.write(GossipMessage.event(event).withOriginator(PEER, 2)),
+                Json.write(GossipMessage.keyringRequest(new KeyringRequest("1", KeyringOp.LIST, ""))
+                        .withOriginator(PEER, 2)));
         for (int i = 0; i < seeds.size(); i++) {
             Files.write(Path.of(System.getProperty("registry.corpus"), "seed" + i), seeds.get(i));
         }
@@ -85,9 +72,7 @@ public final class GossipFuzzer {
         }
         var table = new MemberTable(60_000, 60_000);
         var policy = new JoinPolicy(Duration.ofSeconds(30), 0, false);
-        var protocol =
-                new MembershipProtocol(
-                        SELF, table, policy, FailureTimeouts.DEFAULT, new Random(1), 0);
+        var protocol = new MembershipProtocol(SELF, table, policy, FailureTimeouts.DEFAULT, new Random(1), 0);
         protocol.step(0, new ProtocolEvent.Tick(0));
         protocol.step(1, new ProtocolEvent.Message(PEER.process(), GossipMessage.hello(PEER, 2)));
         encode(protocol.step(2, input));
@@ -98,8 +83,8 @@ public final class GossipFuzzer {
     }
 
     /**
-     * Decodes the bytes as a datagram or, if that fails, as a TCP message. Returns null if the
-     * transport would drop them.
+     * Decodes the bytes as a datagram or, if that fails, as a TCP message. Returns null if the transport would drop
+     * them.
      */
     private static ProtocolEvent decode(byte[] bytes) {
         byte[] plain = cipher.open(bytes, bytes.length);

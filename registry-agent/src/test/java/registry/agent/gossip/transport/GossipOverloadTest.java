@@ -53,33 +53,27 @@ class GossipOverloadTest {
         GossipConfig neighborConfig = config(node("neighbor", freePort()));
         busy = recordOf(busyConfig);
         neighbor = recordOf(neighborConfig);
-        neighborSocket =
-                new GossipUdp(
-                        neighborConfig,
-                        event -> received.add(((ProtocolEvent.Packet) event).datagram().kind()));
+        neighborSocket = new GossipUdp(
+                neighborConfig,
+                event -> received.add(((ProtocolEvent.Packet) event).datagram().kind()));
 
         var table = new MemberTable(Long.MAX_VALUE, Long.MAX_VALUE);
         table.merge(neighbor, 0);
-        var protocol =
-                new MembershipProtocol(
-                        busy.withState(State.STARTING, 0),
-                        table,
-                        new JoinPolicy(Duration.ofSeconds(30), 0, false),
-                        FailureTimeouts.DEFAULT,
-                        new Random(1),
-                        GossipEventLoop.now());
+        var protocol = new MembershipProtocol(
+                busy.withState(State.STARTING, 0),
+                table,
+                new JoinPolicy(Duration.ofSeconds(30), 0, false),
+                FailureTimeouts.DEFAULT,
+                new Random(1),
+                GossipEventLoop.now());
         var loop = new GossipEventLoop(busyConfig, protocol, this::handleSlowly);
         // Queue everything before the loop starts, so that all events are in its first batch.
         loop.accept(new ProtocolEvent.Started());
         for (int n = 0; n < BACKLOG_EVENTS; n++) {
             loop.accept(new ProtocolEvent.Publish(new TreeMap<>(Map.of("n", "" + n))));
         }
-        channel =
-                new GossipChannel(
-                        busyConfig,
-                        busy.process(),
-                        new GossipSockets(busyConfig.keyring(), _ -> ProbeResult.NOT_FOUND),
-                        loop);
+        channel = new GossipChannel(
+                busyConfig, busy.process(), new GossipSockets(busyConfig.keyring(), _ -> ProbeResult.NOT_FOUND), loop);
         channel.connect(GossipChannel.CLUSTER);
         await().until(() -> processed.get() > 3);
         received.clear();

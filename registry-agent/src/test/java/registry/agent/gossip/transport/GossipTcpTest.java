@@ -59,8 +59,8 @@ class GossipTcpTest {
     }
 
     /**
-     * When a host loses power, its connections stay open at the other end. Once the stale
-     * connection is closed, a new process at the same address must be able to connect.
+     * When a host loses power, its connections stay open at the other end. Once the stale connection is closed, a new
+     * process at the same address must be able to connect.
      */
     @Test
     void acceptsNewProcessAtAddressOfDisconnectedPeer() throws Exception {
@@ -72,8 +72,7 @@ class GossipTcpTest {
         var deadAddress = new InetSocketAddress(LOOPBACK, Math.min(one, two));
         var received = new CompletableFuture<Address>();
         try (var watcher = open(watcherAddress, received);
-                var staleConnection =
-                        new Socket(watcherAddress.getAddress(), watcherAddress.getPort())) {
+                var staleConnection = new Socket(watcherAddress.getAddress(), watcherAddress.getPort())) {
             sendConnectionHeader(staleConnection, new IpAddress(deadAddress));
             await().until(() -> tcp(watcher).getOpenConnections() == 1);
             tcp(watcher).disconnect(new IpAddress(deadAddress));
@@ -84,10 +83,7 @@ class GossipTcpTest {
         }
     }
 
-    /**
-     * Hundreds of connections that each announce a 1 MB message without sending it must not exhaust
-     * the heap.
-     */
+    /** Hundreds of connections that each announce a 1 MB message without sending it must not exhaust the heap. */
     @Test
     void doesNotAllocateAnnouncedLengthBeforeDataArrives() throws Exception {
         var address = new InetSocketAddress(LOOPBACK, freePort());
@@ -99,8 +95,7 @@ class GossipTcpTest {
             for (int n = 0; n < 500; n++) {
                 var attacker = new Socket(address.getAddress(), address.getPort());
                 attackers.add(attacker);
-                sendConnectionHeader(
-                        attacker, new IpAddress("10.9.%d.%d".formatted(n / 250, n % 250), 8301));
+                sendConnectionHeader(attacker, new IpAddress("10.9.%d.%d".formatted(n / 250, n % 250), 8301));
             }
             await().until(() -> tcp(watcher).getOpenConnections() == 500);
             // Announce the lengths only now, because doing so starts timeouts that close the
@@ -142,8 +137,8 @@ class GossipTcpTest {
     }
 
     /**
-     * The transport must not deserialize the JGroups message format. In that format, a 14-byte
-     * message can make the receiver allocate a 2 GB array.
+     * The transport must not deserialize the JGroups message format. In that format, a 14-byte message can make the
+     * receiver allocate a 2 GB array.
      */
     @Test
     void doesNotInstantiateClassNamedInMessage() throws Exception {
@@ -164,8 +159,8 @@ class GossipTcpTest {
     }
 
     /**
-     * A class that counts its instances. JGroups would instantiate it when deserializing a message
-     * that contains the class name.
+     * A class that counts its instances. JGroups would instantiate it when deserializing a message that contains the
+     * class name.
      */
     public static final class Named implements SizeStreamable {
         private static volatile int instanceCount;
@@ -191,19 +186,16 @@ class GossipTcpTest {
         return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
     }
 
-    private static JChannel open(InetSocketAddress address, CompletableFuture<Address> received)
-            throws Exception {
+    private static JChannel open(InetSocketAddress address, CompletableFuture<Address> received) throws Exception {
         GossipConfig config = TestNode.config(node("n" + address.getPort(), address.getPort()));
-        var upperProtocol =
-                new Protocol() {
-                    @Override
-                    public Object up(Message message) {
-                        return received.complete(message.getSrc());
-                    }
-                };
+        var upperProtocol = new Protocol() {
+            @Override
+            public Object up(Message message) {
+                return received.complete(message.getSrc());
+            }
+        };
         var sockets = new GossipSockets(config.keyring(), _ -> ProbeResult.NOT_FOUND);
-        return new GossipChannel(config, UUID.randomUUID(), sockets, upperProtocol)
-                .connect("registry");
+        return new GossipChannel(config, UUID.randomUUID(), sockets, upperProtocol).connect("registry");
     }
 
     private static GossipTcp tcp(JChannel channel) {

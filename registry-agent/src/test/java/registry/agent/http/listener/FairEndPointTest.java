@@ -23,12 +23,9 @@ class FairEndPointTest {
                 var accepted = listener.accept();
                 var selector = Selector.open()) {
             client.write(ByteBuffer.allocate(10_000));
-            SelectionKey key =
-                    accepted.configureBlocking(false).register(selector, SelectionKey.OP_READ);
+            SelectionKey key = accepted.configureBlocking(false).register(selector, SelectionKey.OP_READ);
             selector.select();
-            var endPoint =
-                    new FairEndPoint(
-                            accepted, null, key, null, new RoundRobinQueue(_ -> {}), _ -> {});
+            var endPoint = new FairEndPoint(accepted, null, key, null, new RoundRobinQueue(_ -> {}), _ -> {});
 
             assertThat(endPoint.fill(BufferUtil.allocate(1))).isEqualTo(1);
             // Read one byte at a time until fill() returns 0. Input remains available, because the

@@ -13,22 +13,15 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.CpuTime;
 
 class RequestHeaderParserTest {
-    private static final byte[] REQUEST =
-            "GET / HTTP/1.1\r\nHost: a\r\nAccept: text/x\r\nUser-Agent: test\r\n\r\n"
-                    .getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] REQUEST = "GET / HTTP/1.1\r\nHost: a\r\nAccept: text/x\r\nUser-Agent: test\r\n\r\n"
+            .getBytes(StandardCharsets.US_ASCII);
 
-    private final RequestHandler handler =
-            (RequestHandler)
-                    Proxy.newProxyInstance(
-                            RequestHandler.class.getClassLoader(),
-                            new Class<?>[] {RequestHandler.class},
-                            (proxy, method, arguments) ->
-                                    method.getReturnType() == boolean.class ? false : null);
+    private final RequestHandler handler = (RequestHandler) Proxy.newProxyInstance(
+            RequestHandler.class.getClassLoader(),
+            new Class<?>[] {RequestHandler.class},
+            (proxy, method, arguments) -> method.getReturnType() == boolean.class ? false : null);
 
-    /**
-     * Jetty's header cache takes 100 KB per connection, which is too much with thousands of
-     * persistent connections.
-     */
+    /** Jetty's header cache takes 100 KB per connection, which is too much with thousands of persistent connections. */
     @Test
     void doesNotCacheHeaderFields() throws Exception {
         var parser = new RequestHeaderParser(handler, 8_192, HttpCompliance.RFC9110, _ -> {});
@@ -43,17 +36,13 @@ class RequestHeaderParserTest {
     @ParameterizedTest
     @ValueSource(strings = {"a:b\r\n", "Cookie: a=b\r\n", "a: \r\n", "a:\n", " ", ":"})
     void parsesHeadersInLinearTime(String part) {
-        CpuTime.assertGrowsWithInput(
-                30_000,
-                times -> {
-                    String headers = "GET / HTTP/1.1\r\nHost: a\r\nb: " + part.repeat(times);
-                    var bytes = ByteBuffer.wrap(headers.getBytes(StandardCharsets.US_ASCII));
-                    return () -> {
-                        var parser =
-                                new RequestHeaderParser(
-                                        handler, 4 << 20, HttpCompliance.RFC9110, _ -> {});
-                        parser.parseNext(bytes.rewind());
-                    };
-                });
+        CpuTime.assertGrowsWithInput(30_000, times -> {
+            String headers = "GET / HTTP/1.1\r\nHost: a\r\nb: " + part.repeat(times);
+            var bytes = ByteBuffer.wrap(headers.getBytes(StandardCharsets.US_ASCII));
+            return () -> {
+                var parser = new RequestHeaderParser(handler, 4 << 20, HttpCompliance.RFC9110, _ -> {});
+                parser.parseNext(bytes.rewind());
+            };
+        });
     }
 }

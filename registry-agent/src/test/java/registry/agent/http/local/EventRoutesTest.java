@@ -11,19 +11,15 @@ import registry.agent.gossip.event.UserEvent;
 import registry.api.AgentService;
 import registry.api.json.Json;
 
-/**
- * Tests which user events this node accepts. Any member can send an event, so its content is
- * untrusted.
- */
+/** Tests which user events this node accepts. Any member can send an event, so its content is untrusted. */
 class EventRoutesTest {
     private static final String ID = "b54fe110-7af5-cafc-d1fb-afc8ba432b1c";
 
     private static boolean matches(
             String id, String name, String node, String service, String tag, String localService) {
-        byte[] serviceJson =
-                "{\"Service\":\"%s\",\"Tags\":[\"rails\",\"v1\"]}"
-                        .formatted(localService)
-                        .getBytes(StandardCharsets.UTF_8);
+        byte[] serviceJson = "{\"Service\":\"%s\",\"Tags\":[\"rails\",\"v1\"]}"
+                .formatted(localService)
+                .getBytes(StandardCharsets.UTF_8);
         return EventRoutes.matchesFilters(
                 new UserEvent(id, name, null, node, service, tag, 1, 7),
                 "node-1",
@@ -46,15 +42,11 @@ class EventRoutesTest {
                 "(?=node).* | ~~ | ~~ | false",
                 "~~ | web++ | ~~ | false",
             })
-    void appliesNodeServiceAndTagFilters(
-            String node, String service, String tag, boolean expected) {
+    void appliesNodeServiceAndTagFilters(String node, String service, String tag, boolean expected) {
         assertThat(matches(ID, "deploy", node, service, tag, "web")).isEqualTo(expected);
     }
 
-    /**
-     * With a backtracking regex engine, the first pattern would occupy a CPU core on every agent
-     * indefinitely.
-     */
+    /** With a backtracking regex engine, the first pattern would occupy a CPU core on every agent indefinitely. */
     @Test
     void ignoresEventsWithExpensiveFilters() {
         String name = "payments-production-frontend-eu-west".repeat(100);
@@ -64,9 +56,7 @@ class EventRoutesTest {
         assertThat(matches(ID, "x", "", "p|" + "x".repeat(600), "", name)).isFalse();
     }
 
-    /**
-     * A malformed event must not be stored, because it would make every later list request fail.
-     */
+    /** A malformed event must not be stored, because it would make every later list request fail. */
     @Test
     void ignoresMalformedEvents() {
         assertThat(matches("e1", "x", "", "", "", "web")).isFalse();

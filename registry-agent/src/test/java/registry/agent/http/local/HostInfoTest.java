@@ -9,7 +9,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class HostInfoTest {
-    @TempDir Path root;
+    @TempDir
+    Path root;
 
     @Test
     void hostIdPrefersSourcesThatSurviveAReboot() throws IOException {

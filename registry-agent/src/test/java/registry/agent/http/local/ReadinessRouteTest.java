@@ -13,8 +13,7 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
 class ReadinessRouteTest {
-    private record KnownServers(
-            Optional<String> leaderAddress, List<String> peers, Freshness freshness)
+    private record KnownServers(Optional<String> leaderAddress, List<String> peers, Freshness freshness)
             implements ServerClient {
         @Override
         public ApiResponse call(ServerRequest request) {
@@ -34,13 +33,9 @@ class ReadinessRouteTest {
     })
     void serverMustBeCurrentVoterAndEveryAgentMustKnowLeader(
             String rpcAddress, String leader, Freshness freshness, int status, String body) {
-        var servers =
-                new KnownServers(
-                        Optional.ofNullable(leader), List.of("a:8300", "b:8300"), freshness);
+        var servers = new KnownServers(Optional.ofNullable(leader), List.of("a:8300", "b:8300"), freshness);
 
-        ApiResponse response =
-                new ReadinessRoute(servers, Optional.ofNullable(rpcAddress), Optional::empty)
-                        .check();
+        ApiResponse response = new ReadinessRoute(servers, Optional.ofNullable(rpcAddress), Optional::empty).check();
 
         assertThat(response.status()).isEqualTo(status);
         assertThat(new String(response.body(), UTF_8)).isEqualTo(body);
@@ -49,16 +44,10 @@ class ReadinessRouteTest {
     @ParameterizedTest
     @CsvSource({", 503, 'Node is not registered: reserved'", "b:8300, 200, Ready"})
     void reservedNameAffectsOnlyClientAgent(String rpcAddress, int status, String body) {
-        var servers =
-                new KnownServers(
-                        Optional.of("a:8300"), List.of("a:8300", "b:8300"), Freshness.CURRENT);
+        var servers = new KnownServers(Optional.of("a:8300"), List.of("a:8300", "b:8300"), Freshness.CURRENT);
 
         ApiResponse response =
-                new ReadinessRoute(
-                                servers,
-                                Optional.ofNullable(rpcAddress),
-                                () -> Optional.of("reserved"))
-                        .check();
+                new ReadinessRoute(servers, Optional.ofNullable(rpcAddress), () -> Optional.of("reserved")).check();
 
         assertThat(response.status()).isEqualTo(status);
         assertThat(new String(response.body(), UTF_8)).isEqualTo(body);

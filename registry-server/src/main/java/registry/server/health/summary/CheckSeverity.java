@@ -1,9 +1,8 @@
 package registry.server.health.summary;
 
 /**
- * The effect of a check on the instances that it applies to. The constants are declared in
- * increasing order of precedence. {@code UNREACHABLE} is last, because all other check results are
- * irrelevant when the node is unreachable.
+ * The effect of a check on the instances that it applies to. The constants are declared in increasing order of
+ * precedence. {@code UNREACHABLE} is last, because all other check results are irrelevant when the node is unreachable.
  */
 enum CheckSeverity {
     NONE,

@@ -26,8 +26,8 @@ import registry.common.identity.ServerStatus;
 import registry.server.raft.Consensus;
 
 /**
- * The health summary findings about gossip members that belong to another cluster, and about
- * servers that wait for an operator or disagree about ACLs.
+ * The health summary findings about gossip members that belong to another cluster, and about servers that wait for an
+ * operator or disagree about ACLs.
  */
 public final class ClusterFindings {
     private static final int MAX_NAMES = 5;
@@ -35,57 +35,39 @@ public final class ClusterFindings {
     private ClusterFindings() {}
 
     /**
-     * Returns the problems caused by members of other clusters. All such servers are reported as
-     * one problem, and all such client agents as another.
+     * Returns the problems caused by members of other clusters. All such servers are reported as one problem, and all
+     * such client agents as another.
      *
      * @param foreign the live members of other clusters
      * @param statuses see {@link Consensus#statuses}
      * @param caller determines which nodes the messages may name
      */
-    static List<Problem> of(
-            List<Peer> foreign, List<ServerStatus> statuses, Authorizer caller, Instant now) {
+    static List<Problem> of(List<Peer> foreign, List<ServerStatus> statuses, Authorizer caller, Instant now) {
         List<Problem> problems = new ArrayList<>();
         List<Peer> servers = foreign.stream().filter(Peer::server).toList();
         Predicate<String> mayName = name -> caller.allows(Permission.read(Resource.NODE, name));
         if (!servers.isEmpty()) {
             Set<String> nodeIds = servers.stream().map(Peer::id).collect(Collectors.toSet());
-            List<ServerStatus> visible =
-                    statuses.stream()
-                            .filter(status ->
-                                    status.equals(statuses.getFirst())
-                                            || nodeIds.contains(status.server().nodeId()))
-                            .toList();
-            String detail =
-                    "the servers of the other cluster are %s.%s"
-                            .formatted(names(servers, caller), compare(visible, mayName, now));
-            problems.add(
-                    Problem.of(
-                                    Kind.FOREIGN_SERVERS,
-                                    State.DOWN,
-                                    "",
-                                    "Two clusters share this gossip pool",
-                                    detail)
-                            .withAdvice(
-                                    List.of(
-                                            new Advice(
-                                                    "Decide which cluster to keep, and save a snapshot of both",
-                                                    "registry snapshot save -stale FILE"),
-                                            new Advice(
-                                                    "Then run on each server of the cluster that you do not keep",
-                                                    "registry leave"),
-                                            new Advice(
-                                                    "Before you start such a server again, move its data directory aside or give it a retry_join setting that keeps it separate",
-                                                    ""))));
+            List<ServerStatus> visible = statuses.stream()
+                    .filter(status -> status.equals(statuses.getFirst())
+                            || nodeIds.contains(status.server().nodeId()))
+                    .toList();
+            String detail = "the servers of the other cluster are %s.%s"
+                    .formatted(names(servers, caller), compare(visible, mayName, now));
+            problems.add(Problem.of(Kind.FOREIGN_SERVERS, State.DOWN, "", "Two clusters share this gossip pool", detail)
+                    .withAdvice(List.of(
+                            new Advice(
+                                    "Decide which cluster to keep, and save a snapshot of both",
+                                    "registry snapshot save -stale FILE"),
+                            new Advice("Then run on each server of the cluster that you do not keep", "registry leave"),
+                            new Advice(
+                                    "Before you start such a server again, move its data directory aside or give it a retry_join setting that keeps it separate",
+                                    ""))));
         }
         twoHistories(statuses, mayName, now).ifPresent(problems::add);
         ServerStatus.lostQuorum(statuses)
-                .map(reason ->
-                        Problem.of(
-                                Kind.SERVER_WAITING,
-                                State.DOWN,
-                                "",
-                                "The servers are waiting for a recovery",
-                                reason))
+                .map(reason -> Problem.of(
+                        Kind.SERVER_WAITING, State.DOWN, "", "The servers are waiting for a recovery", reason))
                 .ifPresent(problems::add);
         for (ServerStatus status : statuses) {
             String name = status.server().name();
@@ -93,72 +75,57 @@ public final class ClusterFindings {
                     && status.clusterId().equals(statuses.getFirst().clusterId())
                     && mayName.test(name)) {
                 State state = statuses.getFirst().hasLeader() ? State.DEGRADED : State.DOWN;
-                problems.add(
-                        Problem.of(
-                                        Kind.SERVER_WAITING,
-                                        state,
-                                        "",
-                                        "Server " + name + " is waiting for an operator",
-                                        status.problem())
-                                .withId("server_waiting:" + name));
+                problems.add(Problem.of(
+                                Kind.SERVER_WAITING,
+                                state,
+                                "",
+                                "Server " + name + " is waiting for an operator",
+                                status.problem())
+                        .withId("server_waiting:" + name));
             }
         }
         aclMismatch(statuses, mayName).ifPresent(problems::add);
         List<Peer> clients = foreign.stream().filter(member -> !member.server()).toList();
         if (!clients.isEmpty()) {
-            problems.add(
-                    Problem.of(
-                                    Kind.FOREIGN_CLIENTS,
-                                    State.DEGRADED,
-                                    "",
-                                    "Some client agents belong to another cluster",
-                                    names(clients, caller))
-                            .withAdvice(
-                                    List.of(
-                                            new Advice(
-                                                    "An agent whose servers are gone moves within a minute if this cluster is at its join addresses. To move any other agent, set its retry_join to this cluster's servers and restart it",
-                                                    ""))));
+            problems.add(Problem.of(
+                            Kind.FOREIGN_CLIENTS,
+                            State.DEGRADED,
+                            "",
+                            "Some client agents belong to another cluster",
+                            names(clients, caller))
+                    .withAdvice(List.of(new Advice(
+                            "An agent whose servers are gone moves within a minute if this cluster is at its join addresses. To move any other agent, set its retry_join to this cluster's servers and restart it",
+                            ""))));
         }
         return problems;
     }
 
-    private static Optional<Problem> twoHistories(
-            List<ServerStatus> statuses, Predicate<String> mayName, Instant now) {
+    private static Optional<Problem> twoHistories(List<ServerStatus> statuses, Predicate<String> mayName, Instant now) {
         List<ServerStatus> others =
                 statuses.isEmpty() ? List.of() : statuses.getFirst().otherHistory(statuses);
         if (others.isEmpty()) {
             return Optional.empty();
         }
-        String detail =
-                "a server was probably restored from a disk image. This is %s. The other is %s."
-                        .formatted(
-                                statuses.getFirst().describeCluster(now, mayName),
-                                others.getFirst().describeCluster(now, mayName));
-        var advice =
-                new Advice(
-                        "Stop the restored server and keep its data directory. Then follow "
-                                + "\"Choose between two histories\" in docs/guides/outage-recovery.md",
-                        "");
-        return Optional.of(
-                Problem.of(
-                                Kind.FOREIGN_SERVERS,
-                                State.DOWN,
-                                "",
-                                "The cluster has two histories",
-                                detail)
-                        .withId("foreign_servers:history")
-                        .withAdvice(List.of(advice)));
+        String detail = "a server was probably restored from a disk image. This is %s. The other is %s."
+                .formatted(
+                        statuses.getFirst().describeCluster(now, mayName),
+                        others.getFirst().describeCluster(now, mayName));
+        var advice = new Advice(
+                "Stop the restored server and keep its data directory. Then follow "
+                        + "\"Choose between two histories\" in docs/guides/outage-recovery.md",
+                "");
+        return Optional.of(Problem.of(Kind.FOREIGN_SERVERS, State.DOWN, "", "The cluster has two histories", detail)
+                .withId("foreign_servers:history")
+                .withAdvice(List.of(advice)));
     }
 
     /**
-     * Returns the problem of a server that cannot evaluate the health summary because it has no
-     * current state.
+     * Returns the problem of a server that cannot evaluate the health summary because it has no current state.
      *
      * @param statuses see {@link Consensus#statuses}
      * @param mayName whether other servers may be named. Tokens cannot be resolved without state.
      */
-    public static Optional<String> withoutState(
-            List<ServerStatus> statuses, boolean mayName, Instant now) {
+    public static Optional<String> withoutState(List<ServerStatus> statuses, boolean mayName, Instant now) {
         if (statuses.isEmpty()) {
             return Optional.empty();
         }
@@ -169,23 +136,18 @@ public final class ClusterFindings {
             return Optional.of(problem).filter(text -> !text.isEmpty());
         }
         return Optional.of(
-                (problem.isEmpty()
-                                ? "This server has no leader, and servers of several clusters respond"
-                                : problem)
+                (problem.isEmpty() ? "This server has no leader, and servers of several clusters respond" : problem)
                         + "."
                         + compare(statuses, _ -> mayName, now));
     }
 
-    private static Optional<Problem> aclMismatch(
-            List<ServerStatus> statuses, Predicate<String> mayName) {
+    private static Optional<Problem> aclMismatch(List<ServerStatus> statuses, Predicate<String> mayName) {
         Map<String, List<String>> namesBySetting = new TreeMap<>();
         for (ServerStatus status : statuses) {
             if (status.belongsToOrMayJoin(statuses.getFirst().clusterId())) {
                 String acl = status.resources().acl();
                 String setting =
-                        acl.equals(ServerStatus.ACL_DISABLED)
-                                ? "ACLs are disabled"
-                                : "default_policy is " + acl;
+                        acl.equals(ServerStatus.ACL_DISABLED) ? "ACLs are disabled" : "default_policy is " + acl;
                 namesBySetting
                         .computeIfAbsent(setting, _ -> new ArrayList<>())
                         .add(status.server().name());
@@ -201,18 +163,16 @@ public final class ClusterFindings {
                 detail.add(setting + " on " + String.join(", ", readable));
             }
         });
-        var advice =
-                new Advice(
-                        "Set the same acl.enabled and acl.default_policy on all servers, and restart the changed servers one at a time",
-                        "");
-        return Optional.of(
-                Problem.of(
-                                Kind.ACL_MISMATCH,
-                                State.DEGRADED,
-                                "",
-                                "The servers have different ACL settings",
-                                detail.toString())
-                        .withAdvice(List.of(advice)));
+        var advice = new Advice(
+                "Set the same acl.enabled and acl.default_policy on all servers, and restart the changed servers one at a time",
+                "");
+        return Optional.of(Problem.of(
+                        Kind.ACL_MISMATCH,
+                        State.DEGRADED,
+                        "",
+                        "The servers have different ACL settings",
+                        detail.toString())
+                .withAdvice(List.of(advice)));
     }
 
     /** Returns the most advanced server of each cluster. */
@@ -230,32 +190,25 @@ public final class ClusterFindings {
     }
 
     /** Returns one sentence per cluster, each with a leading space. */
-    private static String compare(
-            List<ServerStatus> statuses, Predicate<String> mayName, Instant now) {
+    private static String compare(List<ServerStatus> statuses, Predicate<String> mayName, Instant now) {
         return clusters(statuses).stream()
                 .map(status ->
-                        (status.clusterId().equals(statuses.getFirst().clusterId())
-                                        ? " This is "
-                                        : " The other is ")
+                        (status.clusterId().equals(statuses.getFirst().clusterId()) ? " This is " : " The other is ")
                                 + status.describeCluster(now, mayName)
                                 + ".")
                 .collect(Collectors.joining());
     }
 
     private static String names(List<Peer> members, Authorizer caller) {
-        List<String> readable =
-                members.stream()
-                        .filter(member ->
-                                caller.allows(Permission.read(Resource.NODE, member.name())))
-                        .limit(MAX_NAMES)
-                        .map(member -> "%s (%s)".formatted(member.name(), member.address()))
-                        .toList();
+        List<String> readable = members.stream()
+                .filter(member -> caller.allows(Permission.read(Resource.NODE, member.name())))
+                .limit(MAX_NAMES)
+                .map(member -> "%s (%s)".formatted(member.name(), member.address()))
+                .toList();
         int unnamed = members.size() - readable.size();
         if (unnamed == 0) {
             return String.join(", ", readable);
         }
-        return readable.isEmpty()
-                ? "hidden by ACLs"
-                : String.join(", ", readable) + " and " + unnamed + " more";
+        return readable.isEmpty() ? "hidden by ACLs" : String.join(", ", readable) + " and " + unnamed + " more";
     }
 }

@@ -15,10 +15,9 @@ import registry.server.catalog.Instance;
 import registry.server.state.Keys;
 
 /**
- * The past periods in which checks were not passing, derived from the health history. A check
- * stores only the time at which it entered its current status. The instance may have been failing
- * before that time because of another check, which has since recovered or been removed. The periods
- * reveal such earlier failures.
+ * The past periods in which checks were not passing, derived from the health history. A check stores only the time at
+ * which it entered its current status. The instance may have been failing before that time because of another check,
+ * which has since recovered or been removed. The periods reveal such earlier failures.
  *
  * <p>A period is known only if the history contains both its start and its end.
  */
@@ -26,14 +25,13 @@ final class FailureHistory {
     private record Period(CheckStatus status, Instant start, Instant end) {}
 
     /**
-     * The periods in which a check was not passing, grouped by the {@link #ownerKey} of the check's
-     * instance or node.
+     * The periods in which a check was not passing, grouped by the {@link #ownerKey} of the check's instance or node.
      */
     private final Map<String, List<Period>> periods = new HashMap<>();
 
     /**
-     * Finds the periods in which checks were not passing. A period that has not ended yet is
-     * omitted. The changes must be ordered from oldest to newest.
+     * Finds the periods in which checks were not passing. A period that has not ended yet is omitted. The changes must
+     * be ordered from oldest to newest.
      */
     FailureHistory(Collection<HealthChange> changes) {
         Map<String, Map<String, HealthChange>> lastChangesByOwner = new HashMap<>();
@@ -44,10 +42,9 @@ final class FailureHistory {
                 // well, but the history does not record their removal separately.
                 lastChangesByOwner.remove(owner);
             } else if (!change.checkId().isEmpty()) {
-                HealthChange previous =
-                        lastChangesByOwner
-                                .computeIfAbsent(owner, _ -> new HashMap<>())
-                                .put(Keys.fold(change.checkId()), change);
+                HealthChange previous = lastChangesByOwner
+                        .computeIfAbsent(owner, _ -> new HashMap<>())
+                        .put(Keys.fold(change.checkId()), change);
                 if (previous != null
                         && previous.to().equals(change.from())
                         && !previous.to().isEmpty()
@@ -66,12 +63,11 @@ final class FailureHistory {
      * @param tolerated the worst status that does not count as a failure
      */
     Instant firstFailure(Instance instance, Instant failingSince, CheckStatus tolerated) {
-        List<Period> latestFirst =
-                Stream.of(ownerKey(instance.node(), instance.id()), ownerKey(instance.node(), ""))
-                        .flatMap(owner -> periods.getOrDefault(owner, List.of()).stream())
-                        .filter(period -> period.status().isWorseThan(tolerated))
-                        .sorted(Comparator.comparing(Period::end).reversed())
-                        .toList();
+        List<Period> latestFirst = Stream.of(ownerKey(instance.node(), instance.id()), ownerKey(instance.node(), ""))
+                .flatMap(owner -> periods.getOrDefault(owner, List.of()).stream())
+                .filter(period -> period.status().isWorseThan(tolerated))
+                .sorted(Comparator.comparing(Period::end).reversed())
+                .toList();
         Instant start = failingSince;
         for (Period period : latestFirst) {
             if (period.start().isBefore(start) && !period.end().isBefore(start)) {

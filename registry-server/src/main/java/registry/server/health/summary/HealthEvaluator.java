@@ -34,21 +34,21 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * Computes the health summary of one snapshot of the state. The snapshot contains only the rows
- * that the caller's token can read.
+ * Computes the health summary of one snapshot of the state. The snapshot contains only the rows that the caller's token
+ * can read.
  *
  * <ol>
  *   <li>{@link ServiceEvaluator} determines the state of each service.
- *   <li>Each cause becomes one problem. A failed or departed node explains the services and the
- *       HAProxy that ran on it. A stopped HAProxy explains the services that only it served. A
- *       service has a problem of its own only if these do not explain its state.
+ *   <li>Each cause becomes one problem. A failed or departed node explains the services and the HAProxy that ran on it.
+ *       A stopped HAProxy explains the services that only it served. A service has a problem of its own only if these
+ *       do not explain its state.
  *   <li>The problems of the servers are added, and the list is sorted by severity.
  * </ol>
  */
 final class HealthEvaluator {
     /**
-     * The name of the service under which the servers are registered. This service is evaluated
-     * only if the request names it, because {@link Servers} already covers the servers' health.
+     * The name of the service under which the servers are registered. This service is evaluated only if the request
+     * names it, because {@link Servers} already covers the servers' health.
      */
     private static final String CONSUL_SERVICE = "consul";
 
@@ -87,11 +87,11 @@ final class HealthEvaluator {
         Set<String> known = new HashSet<>(balancers.routedServices());
         history.registrations().forEach(change -> known.add(Keys.fold(change.serviceName())));
         for (String key : known) {
-            ServiceEvaluator.Service absent =
-                    registered.containsKey(key) || key.equals(CONSUL_SERVICE)
-                            ? null
-                            : serviceEvaluator.evaluateAbsent(key);
-            if (absent != null && observed.mayReportAbsence().test(absent.health().name())) {
+            ServiceEvaluator.Service absent = registered.containsKey(key) || key.equals(CONSUL_SERVICE)
+                    ? null
+                    : serviceEvaluator.evaluateAbsent(key);
+            if (absent != null
+                    && observed.mayReportAbsence().test(absent.health().name())) {
                 services.put(key, absent);
             }
         }
@@ -138,9 +138,7 @@ final class HealthEvaluator {
                 continue;
             }
             Problem problem = outageOf(balancer);
-            boolean isNodeGone =
-                    checks.isUnreachable(balancer.node())
-                            || history.removalOf(balancer.node()) != null;
+            boolean isNodeGone = checks.isUnreachable(balancer.node()) || history.removalOf(balancer.node()) != null;
             if (isNodeGone && balancer.status() != LoadBalancer.Status.REPORTING) {
                 NodeImpact impact = impactOn(balancer.node(), impacts);
                 impact.haproxy.add(problem);
@@ -153,22 +151,16 @@ final class HealthEvaluator {
                 problems.add(problem);
             }
         }
-        state.table(CatalogTable.NODES)
-                .rows()
-                .values()
-                .forEach(node -> impactOn(node.node(), impacts));
+        state.table(CatalogTable.NODES).rows().values().forEach(node -> impactOn(node.node(), impacts));
         // Report the unavailable servers together, unless each of them has a problem of its own.
-        boolean hasServersProblem =
-                !servers.hasLeader()
-                        || servers.unavailable().keySet().stream()
-                                .anyMatch(name ->
-                                        !checks.isUnreachable(name)
-                                                || impactOn(name, impacts).isEmpty());
+        boolean hasServersProblem = !servers.hasLeader()
+                || servers.unavailable().keySet().stream()
+                        .anyMatch(name -> !checks.isUnreachable(name)
+                                || impactOn(name, impacts).isEmpty());
         if (hasServersProblem) {
             problems.add(ServerProblems.availability(servers));
         }
-        ServerProblems.repeatedElections(history.elections(), observed.now())
-                .ifPresent(problems::add);
+        ServerProblems.repeatedElections(history.elections(), observed.now()).ifPresent(problems::add);
         impacts.values()
                 .forEach(impact -> nodeProblem(impact, hasServersProblem).ifPresent(problems::add));
         services.values().forEach(service -> ownProblem(service).ifPresent(problems::add));
@@ -178,25 +170,22 @@ final class HealthEvaluator {
         if (!servers.hasLeader()) {
             problems.replaceAll(LeaderlessAdvice::filter);
         }
-        problems.sort(
-                Comparator.comparing(Problem::state)
-                        .thenComparing(Problem::subject)
-                        .thenComparingDouble(this::healthyFraction));
+        problems.sort(Comparator.comparing(Problem::state)
+                .thenComparing(Problem::subject)
+                .thenComparingDouble(this::healthyFraction));
         // Several registry-haproxy processes on one node share an ID. Keep the most severe problem.
         Set<String> ids = new HashSet<>();
         problems.removeIf(problem -> !ids.add(problem.id()));
 
-        List<ServiceState> states =
-                services.values().stream()
-                        .map(ServiceEvaluator.Service::health)
-                        .filter(each ->
-                                each.state() != HEALTHY
-                                        || each.name().equalsIgnoreCase(requestedService))
-                        .map(unreachable::backdate)
-                        .sorted(Comparator.comparing(ServiceState::state))
-                        .toList();
+        List<ServiceState> states = services.values().stream()
+                .map(ServiceEvaluator.Service::health)
+                .filter(each -> each.state() != HEALTHY || each.name().equalsIgnoreCase(requestedService))
+                .map(unreachable::backdate)
+                .sorted(Comparator.comparing(ServiceState::state))
+                .toList();
         boolean complete = !state.hasHidden();
-        HealthSummary.State worst = problems.isEmpty() ? HEALTHY : problems.getFirst().state();
+        HealthSummary.State worst =
+                problems.isEmpty() ? HEALTHY : problems.getFirst().state();
         return new HealthSummary(
                 worst == HEALTHY && !complete ? UNKNOWN : worst,
                 HealthMessages.headline(problems, states, complete, services.size()),
@@ -211,31 +200,33 @@ final class HealthEvaluator {
 
     /** Removes the risks of nodes that are in maintenance, except for failed voters. */
     private Problem withoutPlannedRisks(Problem problem) {
-        return problem.withSymptoms(
-                problem.symptoms().stream()
-                        .filter(each ->
-                                each.outage()
-                                        || each.subject() == Subject.SERVICE
-                                        || !checks.isInMaintenance(each.name())
-                                        || servers.unavailable().containsKey(each.name()))
-                        .distinct()
-                        .toList());
+        return problem.withSymptoms(problem.symptoms().stream()
+                .filter(each -> each.outage()
+                        || each.subject() == Subject.SERVICE
+                        || !checks.isInMaintenance(each.name())
+                        || servers.unavailable().containsKey(each.name()))
+                .distinct()
+                .toList());
     }
 
     private HealthSummary.Totals totals() {
-        int healthyServers = Math.max(0, servers.voters() - servers.unavailable().size());
+        int healthyServers =
+                Math.max(0, servers.voters() - servers.unavailable().size());
         int quorum = servers.voters() / 2 + 1;
         return new HealthSummary.Totals(
-                services.values().stream().mapToInt(each -> each.health().instances()).sum(),
-                services.values().stream().mapToInt(each -> each.health().healthy()).sum(),
+                services.values().stream()
+                        .mapToInt(each -> each.health().instances())
+                        .sum(),
+                services.values().stream()
+                        .mapToInt(each -> each.health().healthy())
+                        .sum(),
                 state.table(CatalogTable.NODES).rows().size(),
                 servers.voters(),
                 healthyServers,
                 servers.hasLeader() ? Math.max(0, healthyServers - quorum) : 0,
-                (int)
-                        balancers.all().stream()
-                                .filter(each -> each.status() == LoadBalancer.Status.REPORTING)
-                                .count());
+                (int) balancers.all().stream()
+                        .filter(each -> each.status() == LoadBalancer.Status.REPORTING)
+                        .count());
     }
 
     /** Returns the fraction of healthy instances for a problem with checks, and otherwise 0. */
@@ -253,23 +244,21 @@ final class HealthEvaluator {
         }
         ServiceState health = kind == Kind.CHECKS_FAILING ? service.byChecks() : service.health();
         // An unreachable node has its own advice.
-        List<Advice> advice =
-                service.failures().stream()
-                        .filter(each ->
-                                !each.isOfNode() && !checks.isUnreachable(each.check().node()))
-                        .findFirst()
-                        .map(each -> HealthMessages.advice(each.check()))
-                        .orElse(List.of());
+        List<Advice> advice = service.failures().stream()
+                .filter(each ->
+                        !each.isOfNode() && !checks.isUnreachable(each.check().node()))
+                .findFirst()
+                .map(each -> HealthMessages.advice(each.check()))
+                .orElse(List.of());
         if (kind == Kind.INSTANCES_UNREACHABLE && cannotConnectTo(health.name())) {
             advice = List.of(LoadBalancer.CHECK_REACHABILITY);
         }
-        return Optional.of(
-                Problem.of(kind, health.state(), health.name(), health.title(), health.detail())
-                        .withAdvice(advice)
-                        .withSince(health.since())
-                        .withServices(List.of(health.name()))
-                        .withCauses(health.causes())
-                        .withSymptoms(service.symptoms()));
+        return Optional.of(Problem.of(kind, health.state(), health.name(), health.title(), health.detail())
+                .withAdvice(advice)
+                .withSince(health.since())
+                .withServices(List.of(health.name()))
+                .withCauses(health.causes())
+                .withSymptoms(service.symptoms()));
     }
 
     private boolean cannotConnectTo(String service) {
@@ -297,12 +286,11 @@ final class HealthEvaluator {
             }
         }
         return problem.withSymptoms(symptoms)
-                .withServices(
-                        unserved.stream()
-                                .filter(Backend::isLocal)
-                                .map(Backend::service)
-                                .distinct()
-                                .toList());
+                .withServices(unserved.stream()
+                        .filter(Backend::isLocal)
+                        .map(Backend::service)
+                        .distinct()
+                        .toList());
     }
 
     /** Adds the instances that only HAProxy finds down, unless their service has a problem. */
@@ -326,8 +314,7 @@ final class HealthEvaluator {
         ServiceEvaluator.Service service = services.get(Keys.fold(backend.service()));
         return service == null
                 || service.kind() != null
-                || (service.health().state() != HEALTHY
-                        && service.unhealthy().containsAll(backend.downServers()));
+                || (service.health().state() != HEALTHY && service.unhealthy().containsAll(backend.downServers()));
     }
 
     /** The services and HAProxy problems that one failed or departed node explains. */
@@ -371,14 +358,14 @@ final class HealthEvaluator {
             }
             service.failures().stream()
                     .filter(CheckEvaluator.Failure::isOfNode)
-                    .forEach(failure -> impactOn(failure.check().node(), impacts).add(service));
+                    .forEach(
+                            failure -> impactOn(failure.check().node(), impacts).add(service));
         }
         return impacts;
     }
 
     private Optional<Problem> nodeProblem(NodeImpact impact, boolean hasServersProblem) {
-        HealthCheck worst =
-                checks.worstCheck(CatalogTable.nodeChecks(state, Keys.fold(impact.node)));
+        HealthCheck worst = checks.worstCheck(CatalogTable.nodeChecks(state, Keys.fold(impact.node)));
         boolean isUnavailableServer = servers.unavailable().containsKey(impact.node);
         if (impact.isEmpty() && (worst == null || isUnavailableServer)) {
             return Optional.empty();
@@ -400,50 +387,31 @@ final class HealthEvaluator {
         }
         HealthSummary.State health = Collections.min(states);
         String detail = String.join("; ", effects);
-        Problem problem =
-                worst == null
-                        ? departure(impact, health, detail)
-                        : Problem.of(
-                                        kindOf(condition),
-                                        health,
-                                        impact.node,
-                                        HealthMessages.node(worst, condition),
-                                        detail)
-                                .withAdvice(HealthMessages.advice(worst))
-                                .withSince(
-                                        condition == CheckSeverity.UNREACHABLE
-                                                ? observed.unreachableSince(worst)
-                                                : worst.since())
-                                .withCauses(List.of(checks.cause(worst, List.of())));
+        Problem problem = worst == null
+                ? departure(impact, health, detail)
+                : Problem.of(kindOf(condition), health, impact.node, HealthMessages.node(worst, condition), detail)
+                        .withAdvice(HealthMessages.advice(worst))
+                        .withSince(
+                                condition == CheckSeverity.UNREACHABLE
+                                        ? observed.unreachableSince(worst)
+                                        : worst.since())
+                        .withCauses(List.of(checks.cause(worst, List.of())));
         if (worst != null && condition != CheckSeverity.MAINTENANCE) {
             impact.symptoms.add(Symptom.risk(Subject.NODE, impact.node, worst.checkId()));
         }
-        return Optional.of(
-                problem.withSymptoms(impact.symptoms)
-                        .withServices(List.copyOf(impact.services.keySet())));
+        return Optional.of(problem.withSymptoms(impact.symptoms).withServices(List.copyOf(impact.services.keySet())));
     }
 
     private static Problem departure(NodeImpact impact, HealthSummary.State health, String detail) {
-        Instant since =
-                Stream.concat(
-                                impact.services.values().stream().map(ServiceState::since),
-                                impact.haproxy.stream().map(Problem::since))
-                        .filter(Objects::nonNull)
-                        .min(Instant::compareTo)
-                        .orElse(null);
-        return Problem.of(
-                        Kind.NODE_LEFT,
-                        health,
-                        impact.node,
-                        "Node " + impact.node + " has left the cluster",
-                        detail)
+        Instant since = Stream.concat(
+                        impact.services.values().stream().map(ServiceState::since),
+                        impact.haproxy.stream().map(Problem::since))
+                .filter(Objects::nonNull)
+                .min(Instant::compareTo)
+                .orElse(null);
+        return Problem.of(Kind.NODE_LEFT, health, impact.node, "Node " + impact.node + " has left the cluster", detail)
                 .withAdvice(
-                        List.of(
-                                new Advice(
-                                        "Start "
-                                                + impact.node
-                                                + " again, or run its services on another node",
-                                        "")))
+                        List.of(new Advice("Start " + impact.node + " again, or run its services on another node", "")))
                 .withSince(since);
     }
 

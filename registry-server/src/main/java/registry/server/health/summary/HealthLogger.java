@@ -35,22 +35,17 @@ final class HealthLogger {
         }
         nextNoLeaderLogNanos = nowNanos + NO_LEADER_LOG_INTERVAL.toNanos();
         Problem problem = ServerProblems.availability(servers);
-        String advice =
-                problem.advice().stream()
-                        .map(step ->
-                                ". "
-                                        + step.text()
-                                        + (step.command().isEmpty() ? "" : ": " + step.command()))
-                        .collect(Collectors.joining());
+        String advice = problem.advice().stream()
+                .map(step -> ". " + step.text() + (step.command().isEmpty() ? "" : ": " + step.command()))
+                .collect(Collectors.joining());
         log.warn("no leader elected: message=\"{}{}\"", problem.describe(), advice);
     }
 
     /** Logs a change only if two consecutive evaluations agree, to omit transient problems. */
     void logChange(HealthSummary summary) {
-        String message =
-                summary.problems().isEmpty()
-                        ? summary.message()
-                        : summary.problems().getFirst().describe();
+        String message = summary.problems().isEmpty()
+                ? summary.message()
+                : summary.problems().getFirst().describe();
         if (message.equals(previousMessage) && !message.equals(loggedMessage)) {
             loggedMessage = message;
             boolean isFailure = summary.state().isWorseThan(HealthSummary.State.MAINTENANCE);

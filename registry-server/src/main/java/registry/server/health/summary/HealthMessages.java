@@ -45,18 +45,14 @@ final class HealthMessages {
     }
 
     /**
-     * Returns the headline of the summary. It names the services that are down, or else those that
-     * have the most severe problem of their own. If there are none, or if the servers have the most
-     * severe problem, the headline is the title of that problem.
+     * Returns the headline of the summary. It names the services that are down, or else those that have the most severe
+     * problem of their own. If there are none, or if the servers have the most severe problem, the headline is the
+     * title of that problem.
      *
      * @param problems sorted from most to least severe
      * @param complete false if ACLs hid some of the data from the caller
      */
-    static String headline(
-            List<Problem> problems,
-            List<ServiceState> services,
-            boolean complete,
-            int serviceCount) {
+    static String headline(List<Problem> problems, List<ServiceState> services, boolean complete, int serviceCount) {
         if (problems.isEmpty()) {
             if (!complete) {
                 return "Cluster health is unknown, because ACLs hide some of the data";
@@ -64,18 +60,15 @@ final class HealthMessages {
             return serviceCount == 0 ? "No services are registered" : "Cluster is healthy";
         }
         Problem worst = problems.getFirst();
-        List<String> names =
-                worst.state() == DOWN
-                        ? services.stream()
-                                .filter(each -> each.state() == DOWN)
-                                .map(ServiceState::name)
-                                .toList()
-                        : problems.stream()
-                                .filter(each ->
-                                        each.state() == worst.state()
-                                                && each.subject() == Subject.SERVICE)
-                                .flatMap(each -> each.services().stream())
-                                .toList();
+        List<String> names = worst.state() == DOWN
+                ? services.stream()
+                        .filter(each -> each.state() == DOWN)
+                        .map(ServiceState::name)
+                        .toList()
+                : problems.stream()
+                        .filter(each -> each.state() == worst.state() && each.subject() == Subject.SERVICE)
+                        .flatMap(each -> each.services().stream())
+                        .toList();
         return worst.subject() == Subject.SERVERS || names.isEmpty()
                 ? worst.title()
                 : describeState(names, worst.state());
@@ -105,17 +98,12 @@ final class HealthMessages {
     /** Returns a phrase such as "at least 5% of requests through HAProxy". */
     static String failureRate(Backend backend) {
         int percent = backend.failedPercent();
-        return (percent == 100 ? "all" : "at least " + percent + "% of")
-                + " requests through HAProxy";
+        return (percent == 100 ? "all" : "at least " + percent + "% of") + " requests through HAProxy";
     }
 
-    /**
-     * Returns a phrase such as " in backend primary", or "" if it would repeat the service's name.
-     */
+    /** Returns a phrase such as " in backend primary", or "" if it would repeat the service's name. */
     static String inBackend(Backend backend) {
-        return backend.key().isEmpty() || backend.key().equals(backend.service())
-                ? ""
-                : " in backend " + backend.key();
+        return backend.key().isEmpty() || backend.key().equals(backend.service()) ? "" : " in backend " + backend.key();
     }
 
     static String noInstance(String haproxyNode, Backend backend) {
@@ -148,10 +136,8 @@ final class HealthMessages {
         return differences.stream()
                 .limit(1)
                 .filter(first -> !first.reason().isEmpty())
-                .map(first ->
-                        " (%s is %s: %s)"
-                                .formatted(
-                                        first.server(), first.state().jsonValue(), first.reason()))
+                .map(first -> " (%s is %s: %s)"
+                        .formatted(first.server(), first.state().jsonValue(), first.reason()))
                 .collect(Collectors.joining());
     }
 
@@ -163,9 +149,9 @@ final class HealthMessages {
             case UNREACHABLE -> "Node " + name + " is unreachable";
             case MAINTENANCE -> "Node " + name + " is in maintenance";
             case FLAPPING, FLAPPING_CRITICAL ->
-                    check.checkId().equals(HealthCheck.SERF_HEALTH)
-                            ? "Node " + name + " is intermittently unreachable"
-                            : checkIs + "flapping";
+                check.checkId().equals(HealthCheck.SERF_HEALTH)
+                        ? "Node " + name + " is intermittently unreachable"
+                        : checkIs + "flapping";
             default -> checkIs + check.status();
         };
     }
@@ -176,17 +162,15 @@ final class HealthMessages {
      * @param condition the severity of the node's worst check, or {@code NONE} if it has left
      */
     static List<String> effects(CheckSeverity condition, Collection<ServiceState> services) {
-        List<String> down =
-                services.stream()
-                        .filter(each -> each.state() == DOWN)
-                        .map(ServiceState::name)
-                        .toList();
-        List<String> reduced =
-                services.stream()
-                        .filter(each -> each.state() != DOWN && condition != CheckSeverity.WARNING)
-                        .filter(each -> each.healthy() < each.instances() || each.instances() == 0)
-                        .map(ServiceState::name)
-                        .toList();
+        List<String> down = services.stream()
+                .filter(each -> each.state() == DOWN)
+                .map(ServiceState::name)
+                .toList();
+        List<String> reduced = services.stream()
+                .filter(each -> each.state() != DOWN && condition != CheckSeverity.WARNING)
+                .filter(each -> each.healthy() < each.instances() || each.instances() == 0)
+                .map(ServiceState::name)
+                .toList();
         List<String> effects = new ArrayList<>();
         if (!down.isEmpty()) {
             effects.add(describeState(down, DOWN));
@@ -200,8 +184,8 @@ final class HealthMessages {
     }
 
     /**
-     * Returns the suggested steps for a failing check. Most checks have none. The commands take
-     * their ACL token from {@code CONSUL_HTTP_TOKEN}.
+     * Returns the suggested steps for a failing check. Most checks have none. The commands take their ACL token from
+     * {@code CONSUL_HTTP_TOKEN}.
      */
     static List<Advice> advice(HealthCheck check) {
         String id = check.checkId();
@@ -216,9 +200,7 @@ final class HealthMessages {
             String service = id.replaceFirst("^" + HealthCheck.SERVICE_MAINTENANCE_PREFIX, "");
             String serviceFlag = id.equals(service) ? "" : " -service=" + shellQuote(service);
             return List.of(
-                    new Advice(
-                            "To end maintenance, run on " + check.node(),
-                            "registry maint -disable" + serviceFlag));
+                    new Advice("To end maintenance, run on " + check.node(), "registry maint -disable" + serviceFlag));
         }
         return List.of();
     }
@@ -234,9 +216,7 @@ final class HealthMessages {
 
     /** Quotes an argument for a POSIX shell if it contains special characters. */
     private static String shellQuote(String argument) {
-        return argument.matches("[\\w@%+=:,./-]+")
-                ? argument
-                : "'" + argument.replace("'", "'\\''") + "'";
+        return argument.matches("[\\w@%+=:,./-]+") ? argument : "'" + argument.replace("'", "'\\''") + "'";
     }
 
     /** Returns a phrase such as "1 server" or "3 servers". */

@@ -14,8 +14,8 @@ import registry.server.state.State;
 import registry.server.state.StateStore;
 
 /**
- * The background task of the health summary. It polls the {@link VoterTracker} on every server. On
- * the leader, it also evaluates the cluster's health, and logs and records the changes.
+ * The background task of the health summary. It polls the {@link VoterTracker} on every server. On the leader, it also
+ * evaluates the cluster's health, and logs and records the changes.
  */
 final class HealthMonitor implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(HealthMonitor.class);

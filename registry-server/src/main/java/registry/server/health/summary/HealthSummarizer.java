@@ -43,17 +43,15 @@ final class HealthSummarizer {
     private volatile boolean hasEvaluatedAsLeader;
 
     /**
-     * The time at which each current problem first appeared, by {@link #key}. Used for problems
-     * that have no start time of their own. The time is null if the problem already existed when
-     * this server became the leader.
+     * The time at which each current problem first appeared, by {@link #key}. Used for problems that have no start time
+     * of their own. The time is null if the problem already existed when this server became the leader.
      */
     private volatile Map<String, @Nullable Instant> firstSeen = Map.of();
 
     /**
      * Creates a summarizer.
      *
-     * @param otherProblems supplies problems from other parts of the server, such as ACL
-     *     replication
+     * @param otherProblems supplies problems from other parts of the server, such as ACL replication
      * @param clusterTime supplies the leader's current {@link State#time}
      */
     HealthSummarizer(
@@ -79,40 +77,30 @@ final class HealthSummarizer {
 
     HealthEvaluator evaluator(State state, Authorizer caller, String service) {
         Instant now = clock.now();
-        Set<String> unreachableHosts =
-                members.all().stream()
-                        .filter(member -> member.state() == MembershipView.State.FAILED)
-                        .filter(member ->
-                                !member.metadata().containsKey(MembershipView.AGENT_STOPPED))
-                        .map(MembershipView.Peer::name)
-                        .collect(Collectors.toSet());
+        Set<String> unreachableHosts = members.all().stream()
+                .filter(member -> member.state() == MembershipView.State.FAILED)
+                .filter(member -> !member.metadata().containsKey(MembershipView.AGENT_STOPPED))
+                .map(MembershipView.Peer::name)
+                .collect(Collectors.toSet());
         // The entries that record dismissals belong to no node, so the caller needs node:read on
         // "".
-        Predicate<String> mayReportAbsence =
-                name ->
-                        caller.allows(Permission.read(Resource.SERVICE, name))
-                                && caller.allows(Permission.read(Resource.NODE, ""))
-                                && CatalogTable.instancesOf(store.current(), name).isEmpty();
-        var observed =
-                new Observations(
-                        now,
-                        voters.servers()
-                                .naming(name ->
-                                        caller.allows(Permission.read(Resource.NODE, name))),
-                        unreachableHosts,
-                        session -> lastRenewal(session, now),
-                        mayReportAbsence,
-                        timeouts);
+        Predicate<String> mayReportAbsence = name -> caller.allows(Permission.read(Resource.SERVICE, name))
+                && caller.allows(Permission.read(Resource.NODE, ""))
+                && CatalogTable.instancesOf(store.current(), name).isEmpty();
+        var observed = new Observations(
+                now,
+                voters.servers().naming(name -> caller.allows(Permission.read(Resource.NODE, name))),
+                unreachableHosts,
+                session -> lastRenewal(session, now),
+                mayReportAbsence,
+                timeouts);
         return new HealthEvaluator(state, observed, service);
     }
 
     /** Returns {@code now} unless this server has been the leader long enough to know better. */
     private Instant lastRenewal(String session, Instant now) {
         SessionRow row = store.current().get(SessionTable.SESSIONS, session);
-        return row == null
-                        || row.graceMillis() == 0
-                        || !hasEvaluatedAsLeader
-                        || !consensus.isReadyLeader()
+        return row == null || row.graceMillis() == 0 || !hasEvaluatedAsLeader || !consensus.isReadyLeader()
                 ? now
                 : now.minusMillis(clusterTime.getAsLong() - (row.deadline() - row.graceMillis()));
     }
@@ -122,21 +110,14 @@ final class HealthSummarizer {
         List<MembershipView.Peer> all = members.all();
         List<Problem> problems = new ArrayList<>(otherProblems.get());
         var cluster = new ClusterMembers(consensus);
-        problems.addAll(
-                MemberFindings.of(
-                        all.stream().filter(member -> !cluster.isForeign(member)).toList(),
-                        caller,
-                        now));
-        problems.addAll(
-                ClusterFindings.of(cluster.foreign(all), consensus.statuses(), caller, now));
+        problems.addAll(MemberFindings.of(
+                all.stream().filter(member -> !cluster.isForeign(member)).toList(), caller, now));
+        problems.addAll(ClusterFindings.of(cluster.foreign(all), consensus.statuses(), caller, now));
         HeapProblem.of(heapAdmission.pressure(), caller).ifPresent(problems::add);
         HealthSummary summary = evaluator.evaluate(problems);
         Map<String, @Nullable Instant> times = firstSeen;
-        summary.problems()
-                .replaceAll(
-                        each -> each.since() == null ? each.withSince(times.get(key(each))) : each);
-        return summary.withServerStates(
-                ServerStates.of(consensus.peers(), evaluator.servers(), all, caller));
+        summary.problems().replaceAll(each -> each.since() == null ? each.withSince(times.get(key(each))) : each);
+        return summary.withServerStates(ServerStates.of(consensus.peers(), evaluator.servers(), all, caller));
     }
 
     private static String key(Problem problem) {
@@ -148,9 +129,7 @@ final class HealthSummarizer {
         Instant now = hasEvaluatedAsLeader ? clock.now() : null;
         var times = new HashMap<String, @Nullable Instant>();
         for (Problem each : summary.problems()) {
-            times.put(
-                    key(each),
-                    each.since() != null ? each.since() : firstSeen.getOrDefault(key(each), now));
+            times.put(key(each), each.since() != null ? each.since() : firstSeen.getOrDefault(key(each), now));
         }
         firstSeen = times;
         hasEvaluatedAsLeader = true;

@@ -23,17 +23,14 @@ import registry.server.state.StateStore;
 /** Serves the health summary and the dismissal of its problems. */
 public final class HealthSummaryEndpoint {
     /**
-     * The internal route that returns the {@link HealthSummary}. The service in the {@code service}
-     * parameter is included even if it is healthy.
+     * The internal route that returns the {@link HealthSummary}. The service in the {@code service} parameter is
+     * included even if it is healthy.
      */
     public static final ServerRoute<HealthSummaryEndpoint> SUMMARY =
             ServerRoute.query("Health.Summary", HealthSummaryEndpoint::summary, "service");
 
     public static final List<ServerRoute<HealthSummaryEndpoint>> ROUTES =
-            List.of(
-                    SUMMARY,
-                    ServerRoute.write(
-                            "PUT", "/v1/health/dismiss/", HealthSummaryEndpoint::dismiss));
+            List.of(SUMMARY, ServerRoute.write("PUT", "/v1/health/dismiss/", HealthSummaryEndpoint::dismiss));
 
     private static final Logger log = LoggerFactory.getLogger(HealthSummaryEndpoint.class);
 
@@ -59,8 +56,8 @@ public final class HealthSummaryEndpoint {
     }
 
     /**
-     * Plans the query that returns the health summary for {@code GET /v1/health/summary}. The
-     * summary covers only data that the caller may read.
+     * Plans the query that returns the health summary for {@code GET /v1/health/summary}. The summary covers only data
+     * that the caller may read.
      */
     ReadPlan summary(ServerRequest request) {
         String service = request.first("service");
@@ -83,29 +80,25 @@ public final class HealthSummaryEndpoint {
             throw ApiException.noLeader();
         }
         HealthEvaluator evaluator = summarizer.evaluator(store.current(), Authorizer.ALLOW_ALL, "");
-        List<Problem> readable =
-                summarizer.summarize(evaluator, caller).problems().stream()
-                        .flatMap(problem -> readablePart(problem, caller).stream())
-                        .toList();
+        List<Problem> readable = summarizer.summarize(evaluator, caller).problems().stream()
+                .flatMap(problem -> readablePart(problem, caller).stream())
+                .toList();
         recorder.dismiss(id, evaluator, readable, clock.now());
         log.info("problem dismissed: id={}", id);
         return ApiResponse.json(request, true);
     }
 
     /**
-     * Removes the services that the caller may not read from a problem. Returns empty if the caller
-     * may not read its subject, so that the response does not reveal that the problem exists.
+     * Removes the services that the caller may not read from a problem. Returns empty if the caller may not read its
+     * subject, so that the response does not reveal that the problem exists.
      */
     private static Optional<Problem> readablePart(Problem problem, Authorizer caller) {
         Resource subject = problem.subject() == Subject.SERVICE ? Resource.SERVICE : Resource.NODE;
         if (!problem.name().isEmpty() && !caller.allows(Permission.read(subject, problem.name()))) {
             return Optional.empty();
         }
-        return Optional.of(
-                problem.withServices(
-                        problem.services().stream()
-                                .filter(name ->
-                                        caller.allows(Permission.read(Resource.SERVICE, name)))
-                                .toList()));
+        return Optional.of(problem.withServices(problem.services().stream()
+                .filter(name -> caller.allows(Permission.read(Resource.SERVICE, name)))
+                .toList()));
     }
 }

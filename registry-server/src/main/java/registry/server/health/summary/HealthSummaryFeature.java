@@ -16,9 +16,8 @@ public final class HealthSummaryFeature implements Feature {
 
     @Override
     public List<EndpointSpec<?>> endpoints() {
-        return List.of(
-                new EndpointSpec<>(
-                        HealthSummaryEndpoint.ROUTES, server -> parts(server).endpoint()));
+        return List.of(new EndpointSpec<>(
+                HealthSummaryEndpoint.ROUTES, server -> parts(server).endpoint()));
     }
 
     @Override
@@ -43,36 +42,27 @@ public final class HealthSummaryFeature implements Feature {
     }
 
     private static Parts create(ServerContext server) {
-        var voters =
-                new VoterTracker(
-                        server.consensus(),
-                        server.members(),
-                        server.config().nodeId(),
-                        AutopilotFeature.healthMonitor(server),
-                        server.config().failureTimeouts(),
-                        server.clock());
-        var summarizer =
-                new HealthSummarizer(
-                        server.store(),
-                        server.consensus(),
-                        server.members(),
-                        voters,
-                        () -> otherProblems(server),
-                        server.heapAdmission(),
-                        server.clusterTime(),
-                        server.config().failureTimeouts(),
-                        server.clock());
+        var voters = new VoterTracker(
+                server.consensus(),
+                server.members(),
+                server.config().nodeId(),
+                AutopilotFeature.healthMonitor(server),
+                server.config().failureTimeouts(),
+                server.clock());
+        var summarizer = new HealthSummarizer(
+                server.store(),
+                server.consensus(),
+                server.members(),
+                voters,
+                () -> otherProblems(server),
+                server.heapAdmission(),
+                server.clusterTime(),
+                server.config().failureTimeouts(),
+                server.clock());
         var recorder = new StateRecorder(server.internalProposer());
         return new Parts(
-                new HealthSummaryEndpoint(
-                        server.store(), server.consensus(), summarizer, recorder, server.clock()),
-                new HealthMonitor(
-                        server.store(),
-                        server.consensus(),
-                        voters,
-                        summarizer,
-                        recorder,
-                        server.clock()));
+                new HealthSummaryEndpoint(server.store(), server.consensus(), summarizer, recorder, server.clock()),
+                new HealthMonitor(server.store(), server.consensus(), voters, summarizer, recorder, server.clock()));
     }
 
     private static List<Problem> otherProblems(ServerContext server) {
@@ -81,7 +71,6 @@ public final class HealthSummaryFeature implements Feature {
     }
 
     private static LeaderlessPeriods leaderlessPeriods(ServerContext server) {
-        return server.components()
-                .get(LeaderlessPeriods.class, () -> new LeaderlessPeriods(server));
+        return server.components().get(LeaderlessPeriods.class, () -> new LeaderlessPeriods(server));
     }
 }

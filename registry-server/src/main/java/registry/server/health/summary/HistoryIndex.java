@@ -37,7 +37,8 @@ final class HistoryIndex {
 
     HistoryIndex(State state, Instant now) {
         Instant flapStart = now.minus(FLAP_WINDOW);
-        for (HealthChange change : state.table(HealthHistoryTable.CHANGES).rows().values()) {
+        for (HealthChange change :
+                state.table(HealthHistoryTable.CHANGES).rows().values()) {
             switch (change.checkId()) {
                 case "" -> addRegistration(change);
                 case HealthChange.SERVICE_STATE -> addState(change);
@@ -82,8 +83,7 @@ final class HistoryIndex {
                 && !change.from().isEmpty()
                 && !change.to().isEmpty()) {
             flappingChanges
-                    .computeIfAbsent(
-                            Keys.join(change.node(), change.checkId()), _ -> new ArrayList<>())
+                    .computeIfAbsent(Keys.join(change.node(), change.checkId()), _ -> new ArrayList<>())
                     .add(change);
         }
     }
@@ -107,24 +107,26 @@ final class HistoryIndex {
         return states.values();
     }
 
-    @Nullable HealthChange state(String service) {
+    @Nullable
+    HealthChange state(String service) {
         return states.get(Keys.fold(service));
     }
 
-    /**
-     * Returns the latest recorded state, ignoring entries that only say that the service is gone.
-     */
-    @Nullable HealthChange presentState(String service) {
+    /** Returns the latest recorded state, ignoring entries that only say that the service is gone. */
+    @Nullable
+    HealthChange presentState(String service) {
         return presentStates.get(Keys.fold(service));
     }
 
     /** Returns the latest removal of an instance, or change of a check that was not critical. */
-    @Nullable HealthChange lastLoss(String service) {
+    @Nullable
+    HealthChange lastLoss(String service) {
         return losses.get(Keys.fold(service));
     }
 
     /** Returns the latest entry that shows that the service had a usable instance. */
-    @Nullable HealthChange lastUsable(String service) {
+    @Nullable
+    HealthChange lastUsable(String service) {
         return usables.get(Keys.fold(service));
     }
 
@@ -133,12 +135,14 @@ final class HistoryIndex {
         return registrations.values();
     }
 
-    @Nullable HealthChange registration(String service) {
+    @Nullable
+    HealthChange registration(String service) {
         return registrations.get(Keys.fold(service));
     }
 
     /** Returns the entry for the removal of an agent's node, or null if it has joined since. */
-    @Nullable HealthChange removalOf(String node) {
+    @Nullable
+    HealthChange removalOf(String node) {
         HealthChange latest = memberships.get(Keys.fold(node));
         return latest != null && latest.to().isEmpty() ? latest : null;
     }

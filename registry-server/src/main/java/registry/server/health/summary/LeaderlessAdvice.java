@@ -7,8 +7,8 @@ import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
 
 /**
- * The filter for the advice of a summary without a leader. It recognizes a step that needs a leader
- * by its command, so every such step must have a {@code registry} command.
+ * The filter for the advice of a summary without a leader. It recognizes a step that needs a leader by its command, so
+ * every such step must have a {@code registry} command.
  */
 final class LeaderlessAdvice {
     private static final List<String> COMMANDS_WITHOUT_LEADER =
@@ -20,8 +20,7 @@ final class LeaderlessAdvice {
     static Problem filter(Problem problem) {
         // The full text of this rejection recommends force-leave.
         boolean isNameReserved =
-                problem.kind() == Kind.REGISTRATION_FAILED
-                        && ErrorTexts.reportsReservedName(problem.detail());
+                problem.kind() == Kind.REGISTRATION_FAILED && ErrorTexts.reportsReservedName(problem.detail());
         return new Problem(
                 problem.id(),
                 problem.kind(),

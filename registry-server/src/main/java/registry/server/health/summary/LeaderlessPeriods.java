@@ -20,9 +20,9 @@ import registry.server.raft.ReplicatedLog;
 /**
  * Records the periods without a leader in the health history, which has no other entries for them.
  *
- * <p>Every server tracks its last contact with a leader, and a new leader records the period since
- * then. The time survives a power failure as the modification time of an empty file. The Raft log
- * cannot supply it, because an idle cluster appends nothing for days.
+ * <p>Every server tracks its last contact with a leader, and a new leader records the period since then. The time
+ * survives a power failure as the modification time of an empty file. The Raft log cannot supply it, because an idle
+ * cluster appends nothing for days.
  */
 final class LeaderlessPeriods implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(LeaderlessPeriods.class);
@@ -70,11 +70,8 @@ final class LeaderlessPeriods implements AutoCloseable {
 
     Duration runAsLeader(long term) {
         long start = contactMillis;
-        if (term != recordedTerm
-                && start > 0
-                && clock.millis() - start >= MIN_DURATION.toMillis()) {
-            server.internalProposer()
-                    .propose(new CatalogOp.RecordLeaderlessPeriod(Instant.ofEpochMilli(start)));
+        if (term != recordedTerm && start > 0 && clock.millis() - start >= MIN_DURATION.toMillis()) {
+            server.internalProposer().propose(new CatalogOp.RecordLeaderlessPeriod(Instant.ofEpochMilli(start)));
         }
         recordedTerm = term;
         updateContact(server.consensus().lastContactMillis());

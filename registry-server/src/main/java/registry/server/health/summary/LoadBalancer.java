@@ -34,7 +34,11 @@ import registry.api.KvPair;
  * @param pair the KV entry that holds the report
  * @param since when it entered this status, or null if unknown
  */
-record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable Instant since) {
+record LoadBalancer(
+        KvPair pair,
+        HaproxyReport report,
+        Status status,
+        @Nullable Instant since) {
     enum Status {
         /** The report is current. */
         REPORTING,
@@ -50,14 +54,10 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
     private static final Duration SYNC_GRACE_PERIOD = Duration.ofSeconds(10);
 
     private static final List<Advice> CHECK_LOG =
-            List.of(
-                    HealthMessages.systemdAdvice(
-                            "Check the log on that node", "journalctl -u registry-haproxy"));
+            List.of(HealthMessages.systemdAdvice("Check the log on that node", "journalctl -u registry-haproxy"));
 
-    static final Advice CHECK_REACHABILITY =
-            new Advice(
-                    "Check that the instance listens on its registered address, and that no firewall blocks HAProxy",
-                    "");
+    static final Advice CHECK_REACHABILITY = new Advice(
+            "Check that the instance listens on its registered address, and that no firewall blocks HAProxy", "");
 
     String node() {
         return report.node();
@@ -84,11 +84,9 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
         if (status == Status.STOPPED) {
             String detail = report.wasServing() ? "" : Objects.toString(report.problem(), "");
             return problem(Kind.HAPROXY_STOPPED, DOWN, "has stopped", detail)
-                    .withAdvice(
-                            List.of(
-                                    HealthMessages.systemdAdvice(
-                                            "Start HAProxy and registry-haproxy on " + node(),
-                                            "systemctl start haproxy registry-haproxy")))
+                    .withAdvice(List.of(HealthMessages.systemdAdvice(
+                            "Start HAProxy and registry-haproxy on " + node(),
+                            "systemctl start haproxy registry-haproxy")))
                     .withSince(since);
         }
         return reportedError(DOWN, "");
@@ -107,13 +105,12 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
             }
         }
         // A report lists a limited number of differences, so the count is a lower bound.
-        String effect =
-                instances.isEmpty()
-                        ? ""
-                        : "no traffic reaches at least %s (%s): "
-                                .formatted(
-                                        HealthMessages.count(instances.size(), "instance"),
-                                        HealthMessages.joinNames(instances));
+        String effect = instances.isEmpty()
+                ? ""
+                : "no traffic reaches at least %s (%s): "
+                        .formatted(
+                                HealthMessages.count(instances.size(), "instance"),
+                                HealthMessages.joinNames(instances));
         return reportedError(DEGRADED, effect).withServices(List.copyOf(services));
     }
 
@@ -124,8 +121,8 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
     }
 
     /**
-     * Returns the problems in a current report, except for the {@link #certificateProblem}. Each
-     * has its own ID and symptoms, so that one failure cannot hide another.
+     * Returns the problems in a current report, except for the {@link #certificateProblem}. Each has its own ID and
+     * symptoms, so that one failure cannot hide another.
      *
      * @param isExplained whether another problem already covers the differences of a local backend
      */
@@ -143,11 +140,7 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
             }
         }
         return Stream.of(
-                        remoteProblem(
-                                Kind.HAPROXY_ERROR,
-                                "requests",
-                                "has backends with failing requests",
-                                failing),
+                        remoteProblem(Kind.HAPROXY_ERROR, "requests", "has backends with failing requests", failing),
                         remoteProblem(
                                 Kind.HAPROXY_NO_INSTANCE,
                                 "backends",
@@ -161,8 +154,7 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
                 .toList();
     }
 
-    private Optional<Problem> remoteProblem(
-            Kind kind, String topic, String predicate, List<Backend> backends) {
+    private Optional<Problem> remoteProblem(Kind kind, String topic, String predicate, List<Backend> backends) {
         return backendProblem(kind, severity(backends), predicate, backends, _ -> true)
                 .map(problem -> withTopic(problem, topic).withSymptoms(remoteSymptoms(backends)));
     }
@@ -171,97 +163,71 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
     private Optional<Problem> syncProblem(List<Backend> backends, Instant now) {
         Predicate<Difference> isPending =
                 each -> each.state() != ServerState.DOWN && each.state() != ServerState.SKIPPED;
-        List<Backend> differing =
-                backends.stream()
-                        .filter(each ->
-                                (each.stale() && each.differences().isEmpty())
-                                        || each.differences().stream().anyMatch(isPending))
-                        .toList();
-        Optional<Problem> problem =
-                report.problem() != null
-                        ? Optional.of(errorWhileServing())
-                        : backendProblem(
-                                        Kind.HAPROXY_OUT_OF_SYNC,
-                                        DEGRADED,
-                                        "has backends that differ from the catalog",
-                                        differing,
-                                        isPending)
-                                .or(() -> delayedSyncProblem(now));
+        List<Backend> differing = backends.stream()
+                .filter(each -> (each.stale() && each.differences().isEmpty())
+                        || each.differences().stream().anyMatch(isPending))
+                .toList();
+        Optional<Problem> problem = report.problem() != null
+                ? Optional.of(errorWhileServing())
+                : backendProblem(
+                                Kind.HAPROXY_OUT_OF_SYNC,
+                                DEGRADED,
+                                "has backends that differ from the catalog",
+                                differing,
+                                isPending)
+                        .or(() -> delayedSyncProblem(now));
         return problem.map(each -> each.withSymptoms(syncSymptoms()));
     }
 
     private Optional<Problem> delayedSyncProblem(Instant now) {
         Instant reportedAt = report.reportedAt();
-        if (report.inSync()
-                || reportedAt == null
-                || !reportedAt.isBefore(now.minus(SYNC_GRACE_PERIOD))) {
+        if (report.inSync() || reportedAt == null || !reportedAt.isBefore(now.minus(SYNC_GRACE_PERIOD))) {
             return Optional.empty();
         }
         return Optional.of(
-                problem(
-                                Kind.HAPROXY_OUT_OF_SYNC,
-                                DEGRADED,
-                                "is out of sync",
-                                "recent changes have not been applied")
+                problem(Kind.HAPROXY_OUT_OF_SYNC, DEGRADED, "is out of sync", "recent changes have not been applied")
                         .withAdvice(CHECK_LOG)
                         .withSince(reportedAt));
     }
 
-    /**
-     * Returns one problem with one symptom for all failing queries, as they often share a cause.
-     */
+    /** Returns one problem with one symptom for all failing queries, as they often share a cause. */
     private Optional<Problem> queryProblem() {
-        List<Backend> failing =
-                report.services().stream()
-                        .filter(each -> each.queryFailingSince() != null)
-                        .sorted(Comparator.comparing(Backend::queryFailingSince))
-                        .toList();
+        List<Backend> failing = report.services().stream()
+                .filter(each -> each.queryFailingSince() != null)
+                .sorted(Comparator.comparing(Backend::queryFailingSince))
+                .toList();
         if (failing.isEmpty()) {
             return Optional.empty();
         }
         Backend first = failing.getFirst();
-        String names =
-                HealthMessages.joinNames(
-                        failing.stream().map(Backend::displayName).distinct().toList());
-        Problem problem =
-                problem(
-                        Kind.HAPROXY_ERROR,
-                        DEGRADED,
-                        "receives no updates for " + names,
-                        Objects.toString(first.error(), ""));
-        return Optional.of(
-                withTopic(problem, "queries")
-                        .withServices(failing.stream().map(Backend::service).distinct().toList())
-                        .withAdvice(CHECK_LOG)
-                        .withSince(first.queryFailingSince()));
+        String names = HealthMessages.joinNames(
+                failing.stream().map(Backend::displayName).distinct().toList());
+        Problem problem = problem(
+                Kind.HAPROXY_ERROR, DEGRADED, "receives no updates for " + names, Objects.toString(first.error(), ""));
+        return Optional.of(withTopic(problem, "queries")
+                .withServices(failing.stream().map(Backend::service).distinct().toList())
+                .withAdvice(CHECK_LOG)
+                .withSince(first.queryFailingSince()));
     }
 
     /** Returns the problem of the instances that fail only HAProxy's check, without symptoms. */
     private Optional<Problem> checkProblem(List<Backend> backends) {
         Predicate<Difference> isDown = each -> each.state() == ServerState.DOWN;
         List<Backend> affected = withDifference(backends, isDown);
-        boolean isUnreachable = !withDifference(affected, Difference::unreachable).isEmpty();
-        String predicate =
-                (isUnreachable ? "cannot connect to" : "cannot use")
-                        + " instances that pass their checks";
+        boolean isUnreachable =
+                !withDifference(affected, Difference::unreachable).isEmpty();
+        String predicate = (isUnreachable ? "cannot connect to" : "cannot use") + " instances that pass their checks";
         return backendProblem(Kind.HAPROXY_CHECK_FAILING, DEGRADED, predicate, affected, isDown)
-                .map(problem ->
-                        withTopic(problem, "checks")
-                                .withAdvice(isUnreachable ? List.of(CHECK_REACHABILITY) : List.of())
-                                .withSymptoms(List.of()));
+                .map(problem -> withTopic(problem, "checks")
+                        .withAdvice(isUnreachable ? List.of(CHECK_REACHABILITY) : List.of())
+                        .withSymptoms(List.of()));
     }
 
     private Optional<Problem> skippedProblem(List<Backend> backends) {
         Predicate<Difference> isSkipped = each -> each.state() == ServerState.SKIPPED;
         List<Backend> affected = withDifference(backends, isSkipped);
-        return backendProblem(
-                        Kind.HAPROXY_OUT_OF_SYNC,
-                        DEGRADED,
-                        "has skipped instances",
-                        affected,
-                        isSkipped)
-                .map(problem ->
-                        withTopic(problem, "skipped").withSymptoms(skippedSymptoms(affected)));
+        return backendProblem(Kind.HAPROXY_OUT_OF_SYNC, DEGRADED, "has skipped instances", affected, isSkipped)
+                .map(problem -> withTopic(problem, "skipped").withSymptoms(skippedSymptoms(affected)));
     }
 
     /** Returns the problem of the certificates that have expired or will expire soon. */
@@ -269,33 +235,25 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
         List<String> expired = new ArrayList<>();
         List<String> expiring = new ArrayList<>();
         List<Symptom> symptoms = new ArrayList<>();
-        report.expiringCertificates()
-                .forEach((file, expiry) -> {
-                    (expiry.isBefore(now) ? expired : expiring).add(file);
-                    symptoms.add(symptom(file, expiry.isBefore(now)));
-                });
+        report.expiringCertificates().forEach((file, expiry) -> {
+            (expiry.isBefore(now) ? expired : expiring).add(file);
+            symptoms.add(symptom(file, expiry.isBefore(now)));
+        });
         if (symptoms.isEmpty()) {
             return Optional.empty();
         }
         String soon = HealthMessages.joinNames(expiring);
-        Problem problem =
-                expired.isEmpty()
-                        ? problem(
-                                Kind.HAPROXY_CERTIFICATE,
-                                DEGRADED,
-                                "has a certificate that expires soon",
-                                soon)
-                        : problem(
-                                Kind.HAPROXY_CERTIFICATE,
-                                DOWN,
-                                "has an expired certificate",
-                                HealthMessages.joinNames(expired)
-                                        + (expiring.isEmpty() ? "" : "; expiring soon: " + soon));
+        Problem problem = expired.isEmpty()
+                ? problem(Kind.HAPROXY_CERTIFICATE, DEGRADED, "has a certificate that expires soon", soon)
+                : problem(
+                        Kind.HAPROXY_CERTIFICATE,
+                        DOWN,
+                        "has an expired certificate",
+                        HealthMessages.joinNames(expired) + (expiring.isEmpty() ? "" : "; expiring soon: " + soon));
         return Optional.of(withTopic(problem, "certificates").withSymptoms(symptoms));
     }
 
-    private static List<Backend> withDifference(
-            List<Backend> backends, Predicate<Difference> matches) {
+    private static List<Backend> withDifference(List<Backend> backends, Predicate<Difference> matches) {
         return backends.stream()
                 .filter(each -> each.differences().stream().anyMatch(matches))
                 .toList();
@@ -316,10 +274,7 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
 
     /** Returns the symptoms in the last report of a controller that has stopped reporting. */
     List<Symptom> lastSymptoms() {
-        return Stream.of(
-                        syncSymptoms(),
-                        remoteSymptoms(report.services()),
-                        skippedSymptoms(report.services()))
+        return Stream.of(syncSymptoms(), remoteSymptoms(report.services()), skippedSymptoms(report.services()))
                 .flatMap(List::stream)
                 .toList();
     }
@@ -329,10 +284,8 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
             return report.inSync() ? List.of() : List.of(symptom("sync", false));
         }
         // An error about a backend without a server, such as a missing writer, repeats its outage.
-        boolean repeatsOutage =
-                report.services().stream()
-                        .anyMatch(each ->
-                                each.isUnavailable() && each.key().equals(report.problemBackend()));
+        boolean repeatsOutage = report.services().stream()
+                .anyMatch(each -> each.isUnavailable() && each.key().equals(report.problemBackend()));
         return repeatsOutage ? List.of() : List.of(symptom("error", false));
     }
 
@@ -382,12 +335,12 @@ record LoadBalancer(KvPair pair, HaproxyReport report, Status status, @Nullable 
         }
         List<String> details = new ArrayList<>();
         for (Backend backend : backends) {
-            List<Difference> relevant = backend.differences().stream().filter(isRelevant).toList();
+            List<Difference> relevant =
+                    backend.differences().stream().filter(isRelevant).toList();
             details.add(backend.displayName() + HealthMessages.firstDifference(relevant));
         }
-        return Optional.of(
-                problem(kind, state, predicate, HealthMessages.joinNames(details))
-                        .withServices(backends.stream().map(Backend::service).distinct().toList()));
+        return Optional.of(problem(kind, state, predicate, HealthMessages.joinNames(details))
+                .withServices(backends.stream().map(Backend::service).distinct().toList()));
     }
 
     private Problem problem(Kind kind, HealthSummary.State state, String predicate, String detail) {

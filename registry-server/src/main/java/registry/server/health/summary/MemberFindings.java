@@ -26,19 +26,19 @@ import registry.common.identity.MembershipView;
 import registry.common.identity.MembershipView.Peer;
 
 /**
- * The problems that agents report through gossip: expiring certificates, failed registrations, and
- * host warnings. They are listed in the health summary.
+ * The problems that agents report through gossip: expiring certificates, failed registrations, and host warnings. They
+ * are listed in the health summary.
  */
 final class MemberFindings {
     /**
-     * The maximum notice period for an expiring certificate. The notice period is a tenth of the
-     * certificate's lifetime, capped at this value.
+     * The maximum notice period for an expiring certificate. The notice period is a tenth of the certificate's
+     * lifetime, capped at this value.
      */
     private static final Duration MAX_EXPIRY_NOTICE = Duration.ofDays(30);
 
-    private static final DateTimeFormatter EXPIRY_FORMAT =
-            DateTimeFormatter.ofPattern("'on' uuuu-MM-dd 'at' HH:mm 'UTC'", Locale.ROOT)
-                    .withZone(ZoneOffset.UTC);
+    private static final DateTimeFormatter EXPIRY_FORMAT = DateTimeFormatter.ofPattern(
+                    "'on' uuuu-MM-dd 'at' HH:mm 'UTC'", Locale.ROOT)
+            .withZone(ZoneOffset.UTC);
 
     /** Unlike {@code registry reload}, it needs no server to verify a token. */
     private static final String RELOAD_COMMAND = "systemctl reload registry";
@@ -51,17 +51,15 @@ final class MemberFindings {
     private record Expiry(String node, Instant warnAt, Instant expiresAt) {}
 
     /**
-     * Returns the problems that members report through gossip. Omits the problems of nodes and
-     * services that the caller may not read. Failed members are included, because a failure ends
-     * none of their problems, and their last report may explain it.
+     * Returns the problems that members report through gossip. Omits the problems of nodes and services that the caller
+     * may not read. Failed members are included, because a failure ends none of their problems, and their last report
+     * may explain it.
      */
     static List<Problem> of(List<Peer> members, Authorizer caller, Instant now) {
-        List<Peer> present =
-                members.stream()
-                        .filter(each ->
-                                each.state() == MembershipView.State.ALIVE
-                                        || each.state() == MembershipView.State.FAILED)
-                        .toList();
+        List<Peer> present = members.stream()
+                .filter(each ->
+                        each.state() == MembershipView.State.ALIVE || each.state() == MembershipView.State.FAILED)
+                .toList();
         List<Problem> problems = new ArrayList<>(certificates(present, caller, now));
         problems.addAll(failedRegistrations(present, caller));
         problems.addAll(warnings(present, caller));
@@ -71,14 +69,12 @@ final class MemberFindings {
     private static List<Problem> certificates(List<Peer> members, Authorizer caller, Instant now) {
         List<Problem> problems = new ArrayList<>();
         for (String key : List.of(MembershipView.CERTIFICATE, MembershipView.CA_CERTIFICATE)) {
-            List<Expiry> due =
-                    members.stream()
-                            .filter(each ->
-                                    caller.allows(Permission.read(Resource.NODE, each.name())))
-                            .flatMap(each -> expiry(each, key))
-                            .filter(each -> !each.warnAt().isAfter(now))
-                            .sorted(Comparator.comparing(Expiry::expiresAt))
-                            .toList();
+            List<Expiry> due = members.stream()
+                    .filter(each -> caller.allows(Permission.read(Resource.NODE, each.name())))
+                    .flatMap(each -> expiry(each, key))
+                    .filter(each -> !each.warnAt().isAfter(now))
+                    .sorted(Comparator.comparing(Expiry::expiresAt))
+                    .toList();
             if (!due.isEmpty()) {
                 problems.add(certificates(key.equals(MembershipView.CA_CERTIFICATE), due, now));
             }
@@ -87,39 +83,34 @@ final class MemberFindings {
     }
 
     /**
-     * Returns one problem for both expiring and expired certificates. An expiry adds a symptom, so
-     * that it is notified as a worsening.
+     * Returns one problem for both expiring and expired certificates. An expiry adds a symptom, so that it is notified
+     * as a worsening.
      *
      * @param due the certificates whose notice period has started, sorted by expiry
      */
     private static Problem certificates(boolean isCa, List<Expiry> due, Instant now) {
-        List<Expiry> expired = due.stream().filter(each -> !each.expiresAt().isAfter(now)).toList();
+        List<Expiry> expired =
+                due.stream().filter(each -> !each.expiresAt().isAfter(now)).toList();
         List<Expiry> expiring = due.subList(expired.size(), due.size());
-        String title =
-                (isCa ? "CA" : "TLS")
-                        + " certificates "
-                        + describe(expired.isEmpty() ? expiring : expired, now);
-        String detail =
-                expired.isEmpty() || expiring.isEmpty() ? "" : "those " + describe(expiring, now);
-        List<Advice> advice =
-                isCa
-                        ? List.of(
-                                HealthMessages.systemdAdvice(
-                                        "Add a new CA certificate to ca_file or ca_path, and reload every agent with SIGHUP",
-                                        RELOAD_COMMAND),
-                                RELOAD_MIGRATED_HOST,
-                                new Advice(
-                                        "Then replace the agent certificates with ones signed by the new CA, and reload again",
-                                        ""))
-                        : List.of(
-                                HealthMessages.systemdAdvice(
-                                        "Replace the certificate files, and reload the agent on each node with SIGHUP",
-                                        RELOAD_COMMAND),
-                                RELOAD_MIGRATED_HOST);
-        Problem problem =
-                Problem.of(Kind.CERTIFICATE_EXPIRY, State.DEGRADED, "", title, detail)
-                        .withId("certificate_expiry:" + (isCa ? "ca" : "agent"))
-                        .withAdvice(advice);
+        String title = (isCa ? "CA" : "TLS") + " certificates " + describe(expired.isEmpty() ? expiring : expired, now);
+        String detail = expired.isEmpty() || expiring.isEmpty() ? "" : "those " + describe(expiring, now);
+        List<Advice> advice = isCa
+                ? List.of(
+                        HealthMessages.systemdAdvice(
+                                "Add a new CA certificate to ca_file or ca_path, and reload every agent with SIGHUP",
+                                RELOAD_COMMAND),
+                        RELOAD_MIGRATED_HOST,
+                        new Advice(
+                                "Then replace the agent certificates with ones signed by the new CA, and reload again",
+                                ""))
+                : List.of(
+                        HealthMessages.systemdAdvice(
+                                "Replace the certificate files, and reload the agent on each node with SIGHUP",
+                                RELOAD_COMMAND),
+                        RELOAD_MIGRATED_HOST);
+        Problem problem = Problem.of(Kind.CERTIFICATE_EXPIRY, State.DEGRADED, "", title, detail)
+                .withId("certificate_expiry:" + (isCa ? "ca" : "agent"))
+                .withAdvice(advice);
         if (expired.isEmpty()) {
             return problem.withSince(due.getFirst().warnAt());
         }
@@ -132,15 +123,14 @@ final class MemberFindings {
         Instant first = certificates.getFirst().expiresAt();
         return "on %s %s"
                 .formatted(
-                        HealthMessages.joinNames(certificates.stream().map(Expiry::node).toList()),
-                        first.isAfter(now)
-                                ? "expire " + EXPIRY_FORMAT.format(first)
-                                : "have expired");
+                        HealthMessages.joinNames(
+                                certificates.stream().map(Expiry::node).toList()),
+                        first.isAfter(now) ? "expire " + EXPIRY_FORMAT.format(first) : "have expired");
     }
 
     /**
-     * Parses a certificate's validity period, which a member publishes in the form START/END.
-     * Returns an empty stream if the period is missing or contains an invalid time.
+     * Parses a certificate's validity period, which a member publishes in the form START/END. Returns an empty stream
+     * if the period is missing or contains an invalid time.
      */
     private static Stream<Expiry> expiry(Peer member, String key) {
         String[] times = member.metadata().getOrDefault(key, "").split("/", 2);
@@ -148,10 +138,7 @@ final class MemberFindings {
             Instant expiresAt = Instant.parse(times[times.length - 1]);
             Duration tenthOfLifetime =
                     Duration.between(Instant.parse(times[0]), expiresAt).dividedBy(10);
-            Duration notice =
-                    tenthOfLifetime.compareTo(MAX_EXPIRY_NOTICE) < 0
-                            ? tenthOfLifetime
-                            : MAX_EXPIRY_NOTICE;
+            Duration notice = tenthOfLifetime.compareTo(MAX_EXPIRY_NOTICE) < 0 ? tenthOfLifetime : MAX_EXPIRY_NOTICE;
             return Stream.of(new Expiry(member.name(), expiresAt.minus(notice), expiresAt));
         } catch (DateTimeException notPublished) {
             return Stream.of();
@@ -162,75 +149,49 @@ final class MemberFindings {
         List<Problem> problems = new ArrayList<>();
         Map<List<String>, List<String>> nodesByFailure = new LinkedHashMap<>();
         for (Peer member : members) {
-            member.metadata()
-                    .forEach((key, reason) -> {
-                        String service =
-                                key.replaceFirst("^" + MembershipView.REJECTED_SERVICE_PREFIX, "");
-                        if (key.startsWith(MembershipView.REJECTED_SERVICE_PREFIX)
-                                && caller.allows(Permission.read(Resource.NODE, member.name()))
-                                && (service.isEmpty()
-                                        || caller.allows(
-                                                Permission.read(Resource.SERVICE, service)))) {
-                            nodesByFailure
-                                    .computeIfAbsent(
-                                            List.of(service, reason), _ -> new ArrayList<>())
-                                    .add(member.name());
-                        }
-                    });
+            member.metadata().forEach((key, reason) -> {
+                String service = key.replaceFirst("^" + MembershipView.REJECTED_SERVICE_PREFIX, "");
+                if (key.startsWith(MembershipView.REJECTED_SERVICE_PREFIX)
+                        && caller.allows(Permission.read(Resource.NODE, member.name()))
+                        && (service.isEmpty() || caller.allows(Permission.read(Resource.SERVICE, service)))) {
+                    nodesByFailure
+                            .computeIfAbsent(List.of(service, reason), _ -> new ArrayList<>())
+                            .add(member.name());
+                }
+            });
         }
         nodesByFailure.forEach((failure, nodes) -> {
             String service = failure.getFirst();
-            String subject =
-                    service.isEmpty()
-                            ? nodes.size() == 1 ? "node" : "nodes"
-                            : "service " + service + " on";
-            String title =
-                    "Failed to register %s %s".formatted(subject, HealthMessages.joinNames(nodes));
+            String subject = service.isEmpty() ? nodes.size() == 1 ? "node" : "nodes" : "service " + service + " on";
+            String title = "Failed to register %s %s".formatted(subject, HealthMessages.joinNames(nodes));
             // The symptom omits the reason, because a new reason is no recovery.
             String id = "registration_failed:" + service;
-            problems.add(
-                    Problem.of(
-                                    Kind.REGISTRATION_FAILED,
-                                    State.DEGRADED,
-                                    "",
-                                    title,
-                                    failure.getLast())
-                            .withId("%s:%08x".formatted(id, failure.getLast().hashCode()))
-                            .withAdvice(registrationAdvice(failure.getLast()))
-                            .withSymptoms(List.of(Symptom.risk(Subject.SERVICE, "", id))));
+            problems.add(Problem.of(Kind.REGISTRATION_FAILED, State.DEGRADED, "", title, failure.getLast())
+                    .withId("%s:%08x".formatted(id, failure.getLast().hashCode()))
+                    .withAdvice(registrationAdvice(failure.getLast()))
+                    .withSymptoms(List.of(Symptom.risk(Subject.SERVICE, "", id))));
         });
         return problems;
     }
 
     private static List<Advice> registrationAdvice(String reason) {
-        String text =
-                "If you replaced the host, stop the old one before force-leave, "
-                        + "and again if it returns. To see the address of the rejected host";
-        return ErrorTexts.reportsReservedName(reason)
-                ? List.of(new Advice(text, "registry members"))
-                : List.of();
+        String text = "If you replaced the host, stop the old one before force-leave, "
+                + "and again if it returns. To see the address of the rejected host";
+        return ErrorTexts.reportsReservedName(reason) ? List.of(new Advice(text, "registry members")) : List.of();
     }
 
     private static List<Problem> warnings(List<Peer> members, Authorizer caller) {
         return members.stream()
                 .filter(each -> caller.allows(Permission.read(Resource.NODE, each.name())))
-                .flatMap(each ->
-                        each.metadata().entrySet().stream()
-                                .filter(entry -> entry.getKey().startsWith(MembershipView.WARNING))
-                                .map(entry ->
-                                        Problem.of(
-                                                        Kind.AGENT_WARNING,
-                                                        State.DEGRADED,
-                                                        each.name(),
-                                                        "The agent on "
-                                                                + each.name()
-                                                                + " reports a warning",
-                                                        entry.getValue())
-                                                .withId(
-                                                        "agent_"
-                                                                + entry.getKey()
-                                                                + ":"
-                                                                + each.name())))
+                .flatMap(each -> each.metadata().entrySet().stream()
+                        .filter(entry -> entry.getKey().startsWith(MembershipView.WARNING))
+                        .map(entry -> Problem.of(
+                                        Kind.AGENT_WARNING,
+                                        State.DEGRADED,
+                                        each.name(),
+                                        "The agent on " + each.name() + " reports a warning",
+                                        entry.getValue())
+                                .withId("agent_" + entry.getKey() + ":" + each.name())))
                 .toList();
     }
 }

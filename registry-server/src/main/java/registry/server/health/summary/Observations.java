@@ -11,11 +11,11 @@ import registry.common.identity.FailureTimeouts;
 /**
  * The inputs of the health summary that do not come from the caller's view of the state.
  *
- * @param unreachableHosts the names of the failed members whose entire host is unreachable. Members
- *     whose agent has stopped on a running host are not included.
+ * @param unreachableHosts the names of the failed members whose entire host is unreachable. Members whose agent has
+ *     stopped on a running host are not included.
  * @param lastRenewal returns when a session was last renewed, or {@code now} if that is unknown
- * @param mayReportAbsence whether a service in which the caller sees no instances really has none,
- *     and the caller may know that
+ * @param mayReportAbsence whether a service in which the caller sees no instances really has none, and the caller may
+ *     know that
  */
 record Observations(
         Instant now,
@@ -25,7 +25,8 @@ record Observations(
         Predicate<String> mayReportAbsence,
         FailureTimeouts timeouts) {
     /** Estimates when a failed node became unreachable. */
-    @Nullable Instant unreachableSince(HealthCheck serfHealth) {
+    @Nullable
+    Instant unreachableSince(HealthCheck serfHealth) {
         Instant detected = serfHealth.since();
         return detected == null || detected.isBefore(Instant.EPOCH)
                 ? detected

@@ -38,29 +38,20 @@ final class ServerProblems {
 
     /** Returns the problem for a cluster that has no leader or an unavailable voter. */
     static Problem availability(Servers servers) {
-        Instant since =
-                servers.unavailable().values().stream()
-                        .map(Absent::since)
-                        .filter(time -> time.isAfter(Instant.EPOCH))
-                        .max(Comparator.naturalOrder())
-                        .orElse(null);
-        Problem problem =
-                servers.hasLeader()
-                        ? Problem.of(
-                                        Kind.SERVER_UNAVAILABLE,
-                                        DEGRADED,
-                                        "",
-                                        unavailableServers(servers),
-                                        tolerance(servers))
-                                .withAdvice(advice(servers))
-                        : noLeader(servers);
-        List<Symptom> symptoms =
-                servers.hasLeader()
-                        ? servers.unavailable().keySet().stream()
-                                .map(name ->
-                                        Symptom.risk(Subject.NODE, name, HealthCheck.SERF_HEALTH))
-                                .toList()
-                        : List.of(Symptom.outage(Subject.SERVERS, ""));
+        Instant since = servers.unavailable().values().stream()
+                .map(Absent::since)
+                .filter(time -> time.isAfter(Instant.EPOCH))
+                .max(Comparator.naturalOrder())
+                .orElse(null);
+        Problem problem = servers.hasLeader()
+                ? Problem.of(Kind.SERVER_UNAVAILABLE, DEGRADED, "", unavailableServers(servers), tolerance(servers))
+                        .withAdvice(advice(servers))
+                : noLeader(servers);
+        List<Symptom> symptoms = servers.hasLeader()
+                ? servers.unavailable().keySet().stream()
+                        .map(name -> Symptom.risk(Subject.NODE, name, HealthCheck.SERF_HEALTH))
+                        .toList()
+                : List.of(Symptom.outage(Subject.SERVERS, ""));
         return problem.withId(ID).withSince(since).withSymptoms(symptoms);
     }
 
@@ -71,18 +62,11 @@ final class ServerProblems {
     private static Problem noLeader(Servers servers) {
         if (servers.voters() == 0) {
             return noLeader("the servers are waiting to bootstrap")
-                    .withAdvice(
-                            List.of(
-                                    new Advice(
-                                            "Check that at least bootstrap_expect servers have joined",
-                                            "registry status")));
+                    .withAdvice(List.of(
+                            new Advice("Check that at least bootstrap_expect servers have joined", "registry status")));
         } else if (available(servers) < quorum(servers)) {
-            return noLeader(
-                            "%s, but a quorum requires %d. %s"
-                                    .formatted(
-                                            availableServers(servers),
-                                            quorum(servers),
-                                            unavailableServers(servers)))
+            return noLeader("%s, but a quorum requires %d. %s"
+                            .formatted(availableServers(servers), quorum(servers), unavailableServers(servers)))
                     .withAdvice(advice(servers));
         } else if (!servers.disconnected().isEmpty()) {
             return Problem.of(
@@ -91,11 +75,9 @@ final class ServerProblems {
                             "",
                             "The cluster has no reachable leader",
                             "cannot connect to " + HealthMessages.joinNames(servers.disconnected()))
-                    .withAdvice(
-                            List.of(
-                                    new Advice(
-                                            "Check that the agents are running, and that the firewall allows connections to the server port",
-                                            "")));
+                    .withAdvice(List.of(new Advice(
+                            "Check that the agents are running, and that the firewall allows connections to the server port",
+                            "")));
         }
         return noLeader(availableServers(servers) + ", but no election has succeeded")
                 .withAdvice(List.of(CHECK_LOGS));
@@ -106,38 +88,26 @@ final class ServerProblems {
         int spare = available(servers) - quorum(servers);
         return availableServers(servers)
                 + (spare > 0
-                        ? ", and the cluster can tolerate "
-                                + HealthMessages.count(spare, "more failure")
+                        ? ", and the cluster can tolerate " + HealthMessages.count(spare, "more failure")
                         : ", and one more failure will cause a loss of quorum");
     }
 
-    /**
-     * @param elections the recorded elections, oldest first
-     */
+    /** @param elections the recorded elections, oldest first */
     static Optional<Problem> repeatedElections(List<HealthChange> elections, Instant now) {
-        List<HealthChange> recent =
-                elections.stream()
-                        .filter(each -> each.time().isAfter(now.minus(ELECTION_WINDOW)))
-                        .toList();
+        List<HealthChange> recent = elections.stream()
+                .filter(each -> each.time().isAfter(now.minus(ELECTION_WINDOW)))
+                .toList();
         if (recent.size() <= MAX_ELECTIONS) {
             return Optional.empty();
         }
         String detail =
                 "%d elections in the last %d minutes. Common causes are an overloaded server, a slow disk and packet loss"
                         .formatted(recent.size(), ELECTION_WINDOW.toMinutes());
-        return Optional.of(
-                Problem.of(
-                                Kind.REPEATED_ELECTIONS,
-                                DEGRADED,
-                                "",
-                                "The leader keeps changing",
-                                detail)
-                        .withAdvice(
-                                List.of(
-                                        HealthMessages.systemdAdvice(
-                                                "Find the reason for each election in the server logs",
-                                                HealthMessages.SHOW_AGENT_LOG + " --grep leader")))
-                        .withSince(recent.getFirst().time()));
+        return Optional.of(Problem.of(Kind.REPEATED_ELECTIONS, DEGRADED, "", "The leader keeps changing", detail)
+                .withAdvice(List.of(HealthMessages.systemdAdvice(
+                        "Find the reason for each election in the server logs",
+                        HealthMessages.SHOW_AGENT_LOG + " --grep leader")))
+                .withSince(recent.getFirst().time()));
     }
 
     private static int available(Servers servers) {
@@ -158,49 +128,42 @@ final class ServerProblems {
     }
 
     /**
-     * Returns one sentence for each reason why servers are unavailable, such as "Servers s1 and s2
-     * are unreachable".
+     * Returns one sentence for each reason why servers are unavailable, such as "Servers s1 and s2 are unreachable".
      */
     private static String unavailableServers(Servers servers) {
         List<String> sentences = new ArrayList<>();
-        namesByReason(servers)
-                .forEach((reason, names) -> {
-                    String subject = names.size() == 1 ? "Server %s is " : "Servers %s are ";
+        namesByReason(servers).forEach((reason, names) -> {
+            String subject = names.size() == 1 ? "Server %s is " : "Servers %s are ";
 
-                    sentences.add(
-                            subject.formatted(HealthMessages.joinNames(names)) + condition(reason));
-                });
+            sentences.add(subject.formatted(HealthMessages.joinNames(names)) + condition(reason));
+        });
         return String.join(". ", sentences);
     }
 
     private static List<Advice> advice(Servers servers) {
         List<Advice> advice = new ArrayList<>();
-        namesByReason(servers)
-                .forEach((reason, names) -> {
-                    String list = HealthMessages.joinNames(names);
-                    advice.add(
-                            switch (reason) {
-                                case UNREACHABLE ->
-                                        new Advice("Start " + list + ", or check the network", "");
-                                case DISCONNECTED ->
-                                        new Advice(
-                                                "Check that the agent is running and the server port (ports.server, default 8300) is open on "
-                                                        + list,
-                                                "");
-                                case DATA_LOST, UNHEALTHY ->
-                                        HealthMessages.systemdAdvice(
-                                                "Check the log on " + list,
-                                                HealthMessages.SHOW_AGENT_LOG);
-                            });
-                });
+        namesByReason(servers).forEach((reason, names) -> {
+            String list = HealthMessages.joinNames(names);
+            advice.add(
+                    switch (reason) {
+                        case UNREACHABLE -> new Advice("Start " + list + ", or check the network", "");
+                        case DISCONNECTED ->
+                            new Advice(
+                                    "Check that the agent is running and the server port (ports.server, default 8300) is open on "
+                                            + list,
+                                    "");
+                        case DATA_LOST, UNHEALTHY ->
+                            HealthMessages.systemdAdvice("Check the log on " + list, HealthMessages.SHOW_AGENT_LOG);
+                    });
+        });
         return advice;
     }
 
     private static Map<Absence, List<String>> namesByReason(Servers servers) {
         Map<Absence, List<String>> names = new EnumMap<>(Absence.class);
         servers.unavailable()
-                .forEach((name, server) ->
-                        names.computeIfAbsent(server.reason(), _ -> new ArrayList<>()).add(name));
+                .forEach((name, server) -> names.computeIfAbsent(server.reason(), _ -> new ArrayList<>())
+                        .add(name));
         return names;
     }
 

@@ -18,10 +18,7 @@ final class ServerStates {
     private ServerStates() {}
 
     static List<ServerState> of(
-            List<Consensus.Peer> peers,
-            Servers voters,
-            List<MembershipView.Peer> members,
-            Authorizer caller) {
+            List<Consensus.Peer> peers, Servers voters, List<MembershipView.Peer> members, Authorizer caller) {
         return peers.stream()
                 .filter(peer -> !peer.node().isEmpty())
                 .filter(peer -> caller.allows(Permission.read(Resource.NODE, peer.node())))
@@ -30,22 +27,19 @@ final class ServerStates {
                 .toList();
     }
 
-    private static ServerState of(
-            Consensus.Peer peer, Servers voters, List<MembershipView.Peer> members) {
-        Map<String, String> metadata =
-                members.stream()
-                        .filter(member -> member.id().equals(peer.id()))
-                        .findFirst()
-                        .<Map<String, String>>map(MembershipView.Peer::metadata)
-                        .orElse(Map.of());
+    private static ServerState of(Consensus.Peer peer, Servers voters, List<MembershipView.Peer> members) {
+        Map<String, String> metadata = members.stream()
+                .filter(member -> member.id().equals(peer.id()))
+                .findFirst()
+                .<Map<String, String>>map(MembershipView.Peer::metadata)
+                .orElse(Map.of());
         Servers.Absent absent = voters.unavailable().get(peer.node());
         return new ServerState(
                 peer.node(),
                 peer.leader() && voters.hasLeader(),
                 absent == null
                         ? ""
-                        : "Server %s is %s"
-                                .formatted(peer.node(), ServerProblems.condition(absent.reason())),
+                        : "Server %s is %s".formatted(peer.node(), ServerProblems.condition(absent.reason())),
                 lastSnapshot(metadata),
                 metadata.containsKey(MembershipView.SNAPSHOTS_FAILING));
     }

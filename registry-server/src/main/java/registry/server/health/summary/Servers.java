@@ -14,17 +14,12 @@ import java.util.function.Predicate;
  * @param unavailable the unavailable voters by name
  * @param disconnected the addresses of live voters to which this server has no connection
  */
-record Servers(
-        boolean hasLeader,
-        int voters,
-        SortedMap<String, Absent> unavailable,
-        SortedSet<String> disconnected) {
+record Servers(boolean hasLeader, int voters, SortedMap<String, Absent> unavailable, SortedSet<String> disconnected) {
     /** Returns a copy with placeholders for the unavailable voters that may not be named. */
     Servers naming(Predicate<String> mayName) {
         var named = new TreeMap<String, Absent>();
-        unavailable.forEach((name, absent) ->
-                named.put(
-                        mayName.test(name) ? name : "(hidden " + (named.size() + 1) + ")", absent));
+        unavailable.forEach(
+                (name, absent) -> named.put(mayName.test(name) ? name : "(hidden " + (named.size() + 1) + ")", absent));
         return new Servers(hasLeader, voters, named, disconnected);
     }
 

@@ -34,8 +34,8 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /**
- * Determines the state of a service as its clients experience it. The first rule that applies gives
- * the state and its explanation:
+ * Determines the state of a service as its clients experience it. The first rule that applies gives the state and its
+ * explanation:
  *
  * <ol>
  *   <li>The service has no usable instance, and HAProxy has not failed over to a backup.
@@ -51,8 +51,8 @@ final class ServiceEvaluator {
     static final Duration DISAPPEARANCE_TTL = Duration.ofDays(1);
 
     /**
-     * The maximum age of a deregistration that counts as the start of a new problem. If it is
-     * older, the problem started later, when an HAProxy was configured to route to the service.
+     * The maximum age of a deregistration that counts as the start of a new problem. If it is older, the problem
+     * started later, when an HAProxy was configured to route to the service.
      */
     private static final Duration MAX_DEREGISTRATION_AGE = Duration.ofMinutes(1);
 
@@ -66,10 +66,10 @@ final class ServiceEvaluator {
      * An evaluated service.
      *
      * @param byChecks the state that the service would have if its load balancers had no problem
-     * @param kind the kind of the service's own problem, or null if it is healthy or the problems
-     *     of nodes and load balancers explain its state
-     * @param reason the explanation for the history. It names no nodes, because a token can read
-     *     the entry without having access to each node.
+     * @param kind the kind of the service's own problem, or null if it is healthy or the problems of nodes and load
+     *     balancers explain its state
+     * @param reason the explanation for the history. It names no nodes, because a token can read the entry without
+     *     having access to each node.
      * @param code the code for the history, or null
      * @param departedNode the node with which the last instance left, or an empty string
      * @param unhealthy see {@link CheckEvaluator.Result#unhealthy}
@@ -155,14 +155,12 @@ final class ServiceEvaluator {
     }
 
     private boolean hasNeverPassed(CheckEvaluator.Result checks) {
-        boolean mayBeNew =
-                checks.hasOnlyCriticalInstances() && history.registration(checks.name()) != null;
+        boolean mayBeNew = checks.hasOnlyCriticalInstances() && history.registration(checks.name()) != null;
         return isNew(checks.name(), mayBeNew);
     }
 
     /** A new service has no clients to lose, so its failed checks are a risk but no outage. */
-    private List<Symptom> symptomsOfNewService(
-            CheckEvaluator.Result checks, List<LoadBalancers.Route> current) {
+    private List<Symptom> symptomsOfNewService(CheckEvaluator.Result checks, List<LoadBalancers.Route> current) {
         String name = checks.name();
         Set<String> failed = new TreeSet<>();
         // A brief job can reuse its ID and stay new, because its state is never recorded.
@@ -191,9 +189,7 @@ final class ServiceEvaluator {
 
     /** Returns the given failures, and the servers that only HAProxy's checks find down. */
     private static Set<String> risks(
-            Collection<String> failed,
-            CheckEvaluator.Result checks,
-            List<LoadBalancers.Route> current) {
+            Collection<String> failed, CheckEvaluator.Result checks, List<LoadBalancers.Route> current) {
         Set<String> risks = new TreeSet<>(failed);
         // An unmonitored HAProxy is a risk of its own, and its servers may be long gone.
         current.stream()
@@ -205,20 +201,18 @@ final class ServiceEvaluator {
     }
 
     /**
-     * Returns a risk that stays equal across instance IDs until the service is usable again. It
-     * waits for the history to record a failure, because only then is a recovery recorded.
+     * Returns a risk that stays equal across instance IDs until the service is usable again. It waits for the history
+     * to record a failure, because only then is a recovery recorded.
      */
     private Optional<Symptom> failedAttempt(String service) {
         HealthChange recorded = history.state(service);
         boolean isFailureRecorded =
-                recorded != null
-                        && (recorded.to().isEmpty() || recorded.to().equals(DOWN.jsonValue()));
+                recorded != null && (recorded.to().isEmpty() || recorded.to().equals(DOWN.jsonValue()));
         if (!isFailureRecorded) {
             return Optional.empty();
         }
-        return Optional.of(
-                Symptom.risk(Subject.SERVICE, Keys.fold(service), failureId(service))
-                        .withTiming(Timing.INTERMITTENT));
+        return Optional.of(Symptom.risk(Subject.SERVICE, Keys.fold(service), failureId(service))
+                .withTiming(Timing.INTERMITTENT));
     }
 
     /** Returns a {@link Symptom#part} that changes whenever the service has been usable. */
@@ -230,8 +224,7 @@ final class ServiceEvaluator {
     /** Returns the backends with failed requests, ignoring outdated reports. */
     private static List<LoadBalancers.Route> failing(List<LoadBalancers.Route> routes) {
         return routes.stream()
-                .filter(route ->
-                        route.balancer().isServing() && route.backend().failedPercent() > 0)
+                .filter(route -> route.balancer().isServing() && route.backend().failedPercent() > 0)
                 .toList();
     }
 
@@ -243,12 +236,11 @@ final class ServiceEvaluator {
     }
 
     /**
-     * Returns the backends of a service that has no usable instance. They count as unavailable
-     * before HAProxy or a client notices, so that one failure does not send a second message.
+     * Returns the backends of a service that has no usable instance. They count as unavailable before HAProxy or a
+     * client notices, so that one failure does not send a second message.
      *
-     * <p>A backend without instances may never have had any. It is left out if the service has
-     * others, because a slow check would add it after they have been reported. Gossip is fast
-     * enough for that not to happen when a node fails.
+     * <p>A backend without instances may never have had any. It is left out if the service has others, because a slow
+     * check would add it after they have been reported. Gossip is fast enough for that not to happen when a node fails.
      */
     private static List<LoadBalancers.Route> affectedByOutage(
             CheckEvaluator.Result checks, List<LoadBalancers.Route> current) {
@@ -256,16 +248,13 @@ final class ServiceEvaluator {
                 current.stream().map(route -> route.backend().key()).distinct().count() == 1
                         || checks.failures().stream().anyMatch(CheckEvaluator.Failure::isOfNode);
         return current.stream()
-                .filter(route ->
-                        includesEmpty
-                                || route.backend().instances() > 0
-                                || !isUnused(route, current))
+                .filter(route -> includesEmpty || route.backend().instances() > 0 || !isUnused(route, current))
                 .toList();
     }
 
     /**
-     * Returns the symptoms of a service. Each backend has an outage of its own, so that one cannot
-     * hide another. It does not identify the load balancer, so a second one adds no outage.
+     * Returns the symptoms of a service. Each backend has an outage of its own, so that one cannot hide another. It
+     * does not identify the load balancer, so a second one adds no outage.
      */
     private static List<Symptom> symptoms(
             String service,
@@ -276,20 +265,17 @@ final class ServiceEvaluator {
         String name = Keys.fold(service);
         List<Symptom> symptoms = new ArrayList<>();
         List<LoadBalancers.Route> failing = failing(current);
-        List<LoadBalancers.Route> down =
-                failing.stream().filter(route -> route.backend().hasRequestOutage()).toList();
+        List<LoadBalancers.Route> down = failing.stream()
+                .filter(route -> route.backend().hasRequestOutage())
+                .toList();
         if (isOutage || !down.isEmpty()) {
             symptoms.add(Symptom.outage(Subject.SERVICE, name));
         }
-        Stream.concat(
-                        unavailable.stream().filter(route -> !route.backend().hasFailedOver()),
-                        down.stream())
+        Stream.concat(unavailable.stream().filter(route -> !route.backend().hasFailedOver()), down.stream())
                 .map(route -> route.backend().key())
                 .distinct()
                 .sorted()
-                .forEach(key ->
-                        symptoms.add(
-                                new Symptom(Subject.SERVICE, name, key, true, Timing.CONTINUOUS)));
+                .forEach(key -> symptoms.add(new Symptom(Subject.SERVICE, name, key, true, Timing.CONTINUOUS)));
         for (LoadBalancers.Route route : failing) {
             if (route.backend().hasRequestRisk()) {
                 String key = route.backend().key();
@@ -301,11 +287,10 @@ final class ServiceEvaluator {
     }
 
     /**
-     * Returns whether a service without a usable instance has not served yet, so that it has no
-     * clients to lose. The history keeps the result for as long as the service is down.
+     * Returns whether a service without a usable instance has not served yet, so that it has no clients to lose. The
+     * history keeps the result for as long as the service is down.
      *
-     * @param mayBeNew false if the service's current instances or their removal show that it has
-     *     served
+     * @param mayBeNew false if the service's current instances or their removal show that it has served
      */
     private boolean isNew(String service, boolean mayBeNew) {
         HealthChange present = history.presentState(service);
@@ -340,36 +325,22 @@ final class ServiceEvaluator {
                 balancers.backendKeys(checks.name()));
     }
 
-    private static Verdict byChecks(
-            CheckEvaluator.Result checks, List<LoadBalancers.Route> current) {
+    private static Verdict byChecks(CheckEvaluator.Result checks, List<LoadBalancers.Route> current) {
         Set<String> backups = checks.state() == DOWN ? backups(current) : Set.of();
-        String reason =
-                HealthMessages.instanceCounts(checks.conditions())
-                        + HealthMessages.failover(backups);
-        Kind kind =
-                checks.failures().stream().allMatch(CheckEvaluator.Failure::isOfNode)
-                        ? null
-                        : Kind.CHECKS_FAILING;
-        return new Verdict(
-                backups.isEmpty() ? checks.state() : DEGRADED,
-                kind,
-                reason,
-                reason,
-                checks.since());
+        String reason = HealthMessages.instanceCounts(checks.conditions()) + HealthMessages.failover(backups);
+        Kind kind = checks.failures().stream().allMatch(CheckEvaluator.Failure::isOfNode) ? null : Kind.CHECKS_FAILING;
+        return new Verdict(backups.isEmpty() ? checks.state() : DEGRADED, kind, reason, reason, checks.since());
     }
 
     /** Returns null if the load balancers have no problem with the service. */
-    private static @Nullable Verdict byHaproxy(
-            List<LoadBalancers.Route> routes, List<LoadBalancers.Route> current) {
+    private static @Nullable Verdict byHaproxy(List<LoadBalancers.Route> routes, List<LoadBalancers.Route> current) {
         List<LoadBalancers.Route> unavailable = unavailable(current);
-        List<LoadBalancers.Route> failing =
-                failing(current).stream()
-                        .sorted(
-                                Comparator.comparing((LoadBalancers.Route route) ->
-                                                route.backend().hasRequestOutage())
-                                        .thenComparingInt(route -> route.backend().failedPercent())
-                                        .reversed())
-                        .toList();
+        List<LoadBalancers.Route> failing = failing(current).stream()
+                .sorted(Comparator.comparing(
+                                (LoadBalancers.Route route) -> route.backend().hasRequestOutage())
+                        .thenComparingInt(route -> route.backend().failedPercent())
+                        .reversed())
+                .toList();
         Map<String, String> details = new LinkedHashMap<>();
         for (LoadBalancers.Route route : unavailable) {
             details.putIfAbsent(
@@ -401,22 +372,18 @@ final class ServiceEvaluator {
                     detail,
                     backend.failingSince());
         }
-        if (routes.isEmpty() || routes.stream().anyMatch(route -> route.balancer().isServing())) {
+        if (routes.isEmpty()
+                || routes.stream().anyMatch(route -> route.balancer().isServing())) {
             return null;
         }
-        String reason =
-                current.isEmpty()
-                        ? "no HAProxy is serving it"
-                        : "its HAProxy may be down or out of date";
-        return new Verdict(
-                current.isEmpty() ? DOWN : DEGRADED, null, reason, reason, lastStop(routes));
+        String reason = current.isEmpty() ? "no HAProxy is serving it" : "its HAProxy may be down or out of date";
+        return new Verdict(current.isEmpty() ? DOWN : DEGRADED, null, reason, reason, lastStop(routes));
     }
 
     /**
-     * Returns whether a backend without a server is a problem only when requests to it fail. This
-     * applies to a backend that HAProxy has not loaded, and to two kinds that select no instance:
-     * the leftover of a published service, and a subset without a port or route while another
-     * backend serves the service.
+     * Returns whether a backend without a server is a problem only when requests to it fail. This applies to a backend
+     * that HAProxy has not loaded, and to two kinds that select no instance: the leftover of a published service, and a
+     * subset without a port or route while another backend serves the service.
      */
     private static boolean isUnused(LoadBalancers.Route route, List<LoadBalancers.Route> current) {
         Backend backend = route.backend();
@@ -426,65 +393,58 @@ final class ServiceEvaluator {
         if (!backend.differences().isEmpty()) {
             return false;
         }
-        boolean isServed =
-                current.stream()
-                        .filter(other -> other.balancer().node().equals(route.balancer().node()))
-                        .anyMatch(other -> other.backend().up() > 0);
+        boolean isServed = current.stream()
+                .filter(other -> other.balancer().node().equals(route.balancer().node()))
+                .anyMatch(other -> other.backend().up() > 0);
         return backend.published() || (!backend.routed() && isServed);
     }
 
     /**
-     * Evaluates a service without instances. Returns null if their absence is not a problem: the
-     * last instance was deregistered and HAProxy has neither a configured backend nor failing
-     * requests for the service, or the problem has been dismissed or has expired.
+     * Evaluates a service without instances. Returns null if their absence is not a problem: the last instance was
+     * deregistered and HAProxy has neither a configured backend nor failing requests for the service, or the problem
+     * has been dismissed or has expired.
      */
-    @Nullable Service evaluateAbsent(String key) {
+    @Nullable
+    Service evaluateAbsent(String key) {
         HealthChange removal = history.registration(key);
         boolean leftWithNode = removal != null && removal.code() == Code.REMOVED_WITH_NODE;
-        List<LoadBalancers.Route> routes =
-                balancers.routesTo(key).stream()
-                        .filter(route -> route.balancer().status() != LoadBalancer.Status.STOPPED)
-                        .filter(route ->
-                                leftWithNode
-                                        || !route.backend().published()
-                                        || (route.balancer().isServing()
-                                                && route.backend().hasRequestOutage()))
-                        .toList();
+        List<LoadBalancers.Route> routes = balancers.routesTo(key).stream()
+                .filter(route -> route.balancer().status() != LoadBalancer.Status.STOPPED)
+                .filter(route -> leftWithNode
+                        || !route.backend().published()
+                        || (route.balancer().isServing() && route.backend().hasRequestOutage()))
+                .toList();
         if (isClosed(key)
                 || hasExpired(key)
                 || (routes.isEmpty() && !(leftWithNode && isWithin(removal, DISAPPEARANCE_TTL)))) {
             return null;
         }
-        String name =
-                removal != null ? removal.serviceName() : routes.getFirst().backend().service();
+        String name = removal != null
+                ? removal.serviceName()
+                : routes.getFirst().backend().service();
         Set<String> backups =
                 backups(routes.stream().filter(LoadBalancers.Route::isInEffect).toList());
         HealthSummary.State health = backups.isEmpty() ? DOWN : DEGRADED;
         String reason = "no instances are registered" + HealthMessages.failover(backups);
         String node = removal != null && leftWithNode ? removal.node() : "";
-        String detail =
-                node.isEmpty()
-                        ? "no instances are registered, but HAProxy on %s routes to it"
-                                .formatted(routes.getFirst().balancer().node())
-                        : "its last instance was removed with node " + node;
-        boolean startedWithRemoval =
-                isWithin(removal, leftWithNode ? DISAPPEARANCE_TTL : MAX_DEREGISTRATION_AGE);
+        String detail = node.isEmpty()
+                ? "no instances are registered, but HAProxy on %s routes to it"
+                        .formatted(routes.getFirst().balancer().node())
+                : "its last instance was removed with node " + node;
+        boolean startedWithRemoval = isWithin(removal, leftWithNode ? DISAPPEARANCE_TTL : MAX_DEREGISTRATION_AGE);
         Instant since =
-                earliest(
-                        removal != null && startedWithRemoval ? removal.time() : null,
-                        recordedSince(name, health));
+                earliest(removal != null && startedWithRemoval ? removal.time() : null, recordedSince(name, health));
         String departedNode = CatalogTable.node(state, node) == null ? node : "";
-        var absent =
-                new ServiceState(
-                        name,
-                        health,
-                        /* title= */ HealthMessages.describeState(List.of(name), health),
-                        detail + HealthMessages.failover(backups),
-                        since,
-                        /* healthy= */ 0,
-                        /* instances= */ 0,
-                        /* causes= */ List.of(),
-                        balancers.backendKeys(name));
+        var absent = new ServiceState(
+                name,
+                health,
+                /* title= */ HealthMessages.describeState(List.of(name), health),
+                detail + HealthMessages.failover(backups),
+                since,
+                /* healthy= */ 0,
+                /* instances= */ 0,
+                /* causes= */ List.of(),
+                balancers.backendKeys(name));
         boolean isNew = health == DOWN && isNew(name, !leftWithNode);
         boolean isOutage = health == DOWN && !isNew;
         return new Service(
@@ -496,12 +456,7 @@ final class ServiceEvaluator {
                 /* failures= */ List.of(),
                 departedNode,
                 /* unhealthy= */ Set.of(),
-                symptoms(
-                        name,
-                        isOutage,
-                        isOutage ? routes : List.of(),
-                        List.of(failureId(name)),
-                        routes));
+                symptoms(name, isOutage, isOutage ? routes : List.of(), List.of(failureId(name)), routes));
     }
 
     /** Returns whether the history says that the current disappearance was dismissed or expired. */
@@ -530,9 +485,7 @@ final class ServiceEvaluator {
 
     private @Nullable Instant recordedSince(String service, HealthSummary.State health) {
         HealthChange recorded = history.state(service);
-        return recorded != null && recorded.to().equals(health.jsonValue())
-                ? recorded.time()
-                : null;
+        return recorded != null && recorded.to().equals(health.jsonValue()) ? recorded.time() : null;
     }
 
     /** Returns when the last of the load balancers stopped serving, or null if that is unknown. */
@@ -541,20 +494,21 @@ final class ServiceEvaluator {
         routes.forEach(route -> times.add(route.balancer().since()));
         return times.contains(null)
                 ? null
-                : times.stream().filter(Objects::nonNull).max(Instant::compareTo).orElse(null);
+                : times.stream()
+                        .filter(Objects::nonNull)
+                        .max(Instant::compareTo)
+                        .orElse(null);
     }
 
     /**
-     * Returns the backup datacenters or services to which HAProxy has failed over. The result is
-     * empty unless every backend has failed over.
+     * Returns the backup datacenters or services to which HAProxy has failed over. The result is empty unless every
+     * backend has failed over.
      */
     private static Set<String> backups(List<LoadBalancers.Route> routes) {
         if (!routes.stream().allMatch(route -> route.backend().hasFailedOver())) {
             return Set.of();
         }
-        return routes.stream()
-                .map(route -> route.backend().backup())
-                .collect(Collectors.toCollection(TreeSet::new));
+        return routes.stream().map(route -> route.backend().backup()).collect(Collectors.toCollection(TreeSet::new));
     }
 
     /** Returns the earliest of the times that are not null, or null if there is none. */

@@ -28,9 +28,8 @@ import registry.server.rpc.Proposer;
 import registry.server.state.Keys;
 
 /**
- * Writes the results of the leader's evaluations to the replicated state: the changes of each
- * service's state, dismissals, and the deletion of obsolete HAProxy reports. It writes nothing
- * while no state changes.
+ * Writes the results of the leader's evaluations to the replicated state: the changes of each service's state,
+ * dismissals, and the deletion of obsolete HAProxy reports. It writes nothing while no state changes.
  */
 final class StateRecorder {
     /** Shorter states are not recorded. An example is a new instance before its first check. */
@@ -72,16 +71,9 @@ final class StateRecorder {
             if (first == null || !first.change().state().equals(change.state())) {
                 first = new Pending(change, nowNanos);
             }
-            if (nowNanos - first.foundAtNanos() >= MIN_STATE_DURATION.toNanos()
-                    && confirmed.size() < MAX_CHANGES) {
+            if (nowNanos - first.foundAtNanos() >= MIN_STATE_DURATION.toNanos() && confirmed.size() < MAX_CHANGES) {
                 Instant time = Collections.min(List.of(first.change().time(), change.time()));
-                confirmed.add(
-                        new StateChange(
-                                change.service(),
-                                change.state(),
-                                time,
-                                change.reason(),
-                                change.code()));
+                confirmed.add(new StateChange(change.service(), change.state(), time, change.reason(), change.code()));
             } else if (change.service().length() <= MAX_NAME_LENGTH) {
                 found.put(change.service(), first);
             }
@@ -96,27 +88,22 @@ final class StateRecorder {
         for (ServiceEvaluator.Service service : evaluation.services().values()) {
             ServiceState health = service.health();
             HealthChange recorded = evaluation.history().state(health.name());
-            if (!health.state()
-                    .jsonValue()
-                    .equals(recorded == null ? HEALTHY.jsonValue() : recorded.to())) {
+            if (!health.state().jsonValue().equals(recorded == null ? HEALTHY.jsonValue() : recorded.to())) {
                 // A partial recovery starts now, although the remaining failures are older.
                 boolean isRecovery = recorded != null && isWorse(recorded.to(), health.state());
                 Instant since = health.since();
-                Instant time =
-                        isRecovery || since == null || since.isBefore(Instant.EPOCH) ? now : since;
-                changes.add(
-                        new StateChange(
-                                health.name(),
-                                health.state().jsonValue(),
-                                clamp(time, recorded, now),
-                                HealthChange.firstLine(service.reason()),
-                                service.code()));
+                Instant time = isRecovery || since == null || since.isBefore(Instant.EPOCH) ? now : since;
+                changes.add(new StateChange(
+                        health.name(),
+                        health.state().jsonValue(),
+                        clamp(time, recorded, now),
+                        HealthChange.firstLine(service.reason()),
+                        service.code()));
             }
         }
         for (HealthChange recorded : evaluation.history().states()) {
             String name = recorded.serviceName();
-            if (isWorse(recorded.to(), HEALTHY)
-                    && !evaluation.services().containsKey(Keys.fold(name))) {
+            if (isWorse(recorded.to(), HEALTHY) && !evaluation.services().containsKey(Keys.fold(name))) {
                 changes.add(
                         evaluation.hasExpired(name)
                                 ? new StateChange(name, "", now, "expired", Code.EXPIRED)
@@ -143,27 +130,22 @@ final class StateRecorder {
      * @throws ApiException if there is no such problem, or it cannot be dismissed
      */
     void dismiss(String id, HealthEvaluator evaluation, List<Problem> problems, Instant now) {
-        Problem problem =
-                problems.stream()
-                        .filter(each -> each.id().equalsIgnoreCase(id))
-                        .findFirst()
-                        .orElseThrow(() ->
-                                ApiException.notFound(
-                                        "No current problem has the ID \"" + id + "\""));
+        Problem problem = problems.stream()
+                .filter(each -> each.id().equalsIgnoreCase(id))
+                .findFirst()
+                .orElseThrow(() -> ApiException.notFound("No current problem has the ID \"" + id + "\""));
         if (!problem.dismissible()) {
             throw ApiException.badRequest(
                     "Problem \"%s\" cannot be dismissed: it ends when its cause is fixed. Only a service, node or HAProxy that has disappeared can be dismissed",
                     id);
         }
         if (problem.subject() != Subject.HAPROXY) {
-            propose(
-                    problem.services().stream()
-                            .map(name -> evaluation.services().get(Keys.fold(name)))
-                            .filter(service -> service != null && service.health().instances() == 0)
-                            .map(service -> service.health().name())
-                            .map(name ->
-                                    new StateChange(name, "", now, "dismissed", Code.DISMISSED))
-                            .toList());
+            propose(problem.services().stream()
+                    .map(name -> evaluation.services().get(Keys.fold(name)))
+                    .filter(service -> service != null && service.health().instances() == 0)
+                    .map(service -> service.health().name())
+                    .map(name -> new StateChange(name, "", now, "dismissed", Code.DISMISSED))
+                    .toList());
         }
         if (problem.subject() != Subject.SERVICE) {
             evaluation.balancers().all().stream()
@@ -182,14 +164,7 @@ final class StateRecorder {
 
     /** Deletes a report, unless registry-haproxy has published a new one in the meantime. */
     private void delete(KvPair report) {
-        proposer.propose(
-                new KvOp.Write(
-                        new KvWrite(
-                                KvWrite.Verb.DELETE_CAS,
-                                report.key(),
-                                null,
-                                0,
-                                report.modifyIndex(),
-                                null)));
+        proposer.propose(new KvOp.Write(
+                new KvWrite(KvWrite.Verb.DELETE_CAS, report.key(), null, 0, report.modifyIndex(), null)));
     }
 }

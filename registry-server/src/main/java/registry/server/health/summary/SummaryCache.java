@@ -27,17 +27,14 @@ final class SummaryCache {
         this.clock = clock;
     }
 
-    HealthSummary get(
-            long index, Authorizer caller, String service, Supplier<HealthSummary> compute) {
+    HealthSummary get(long index, Authorizer caller, String service, Supplier<HealthSummary> compute) {
         var key = new Key(caller.rules().fingerprint(), service);
         Entry entry;
         synchronized (entries) {
             entry = entries.get(key);
         }
         long now = clock.nanos();
-        if (entry == null
-                || entry.index() < index
-                || now - entry.createdAtNanos() > TTL.toNanos()) {
+        if (entry == null || entry.index() < index || now - entry.createdAtNanos() > TTL.toNanos()) {
             // Compute the summary outside the lock, so that one client cannot block the others.
             entry = new Entry(index, now, compute.get());
             synchronized (entries) {

@@ -15,9 +15,9 @@ import registry.api.HealthSummary.ServiceState;
 import registry.api.HealthSummary.State;
 
 /**
- * The start times of a summary's unreachable nodes. A node's problem starts before its failure is
- * detected, and its effects must show the same time. The time is an estimate, so it is applied only
- * to the summary, and not to the states that {@link StateRecorder} stores.
+ * The start times of a summary's unreachable nodes. A node's problem starts before its failure is detected, and its
+ * effects must show the same time. The time is an estimate, so it is applied only to the summary, and not to the states
+ * that {@link StateRecorder} stores.
  */
 final class UnreachableNodes {
     private final Map<String, @Nullable Instant> sinceByNode = new HashMap<>();
@@ -63,28 +63,19 @@ final class UnreachableNodes {
     }
 
     /**
-     * Returns {@code since}, unless that is when a node's failure was detected. An outage then
-     * starts with its last cause, and any other state with its first.
+     * Returns {@code since}, unless that is when a node's failure was detected. An outage then starts with its last
+     * cause, and any other state with its first.
      */
     private @Nullable Instant start(State state, @Nullable Instant since, List<Cause> causes) {
-        if (since == null
-                || causes.stream()
-                        .noneMatch(each -> isUnreachable(each) && since.equals(each.since()))) {
+        if (since == null || causes.stream().noneMatch(each -> isUnreachable(each) && since.equals(each.since()))) {
             return since;
         }
         Stream<Instant> starts =
-                causes.stream()
-                        .map(this::start)
-                        .filter(Objects::nonNull)
-                        .filter(each -> !each.isAfter(since));
-        return (state == State.DOWN
-                        ? starts.max(Instant::compareTo)
-                        : starts.min(Instant::compareTo))
-                .orElse(since);
+                causes.stream().map(this::start).filter(Objects::nonNull).filter(each -> !each.isAfter(since));
+        return (state == State.DOWN ? starts.max(Instant::compareTo) : starts.min(Instant::compareTo)).orElse(since);
     }
 
     private boolean isUnreachable(Cause cause) {
-        return cause.checkId().equals(HealthCheck.SERF_HEALTH)
-                && sinceByNode.containsKey(cause.node());
+        return cause.checkId().equals(HealthCheck.SERF_HEALTH) && sinceByNode.containsKey(cause.node());
     }
 }

@@ -22,10 +22,9 @@ import registry.server.raft.Consensus;
 /** Tracks which Raft voters are unavailable, and since when. Thread-safe. */
 final class VoterTracker {
     /**
-     * How long a live server must be unhealthy before the summary reports it. This grace period
-     * hides short delays, and by default gives gossip time to detect a server that has actually
-     * failed. It does not grow with the tolerated pause, because a paused voter is missing from the
-     * quorum.
+     * How long a live server must be unhealthy before the summary reports it. This grace period hides short delays, and
+     * by default gives gossip time to detect a server that has actually failed. It does not grow with the tolerated
+     * pause, because a paused voter is missing from the quorum.
      */
     private static final Duration UNHEALTHY_GRACE_PERIOD = Duration.ofSeconds(12);
 
@@ -37,8 +36,7 @@ final class VoterTracker {
     private final Clock clock;
 
     /** The voters that gossip did not list as alive when it was last checked, by name. */
-    private final AtomicReference<Map<String, Absent>> lastMissingVoters =
-            new AtomicReference<>(Map.of());
+    private final AtomicReference<Map<String, Absent>> lastMissingVoters = new AtomicReference<>(Map.of());
 
     /** When this leader first saw each unhealthy server, in {@link Clock#nanos}, by node ID. */
     private volatile Map<String, Long> unhealthySince = Map.of();
@@ -65,8 +63,7 @@ final class VoterTracker {
         if (consensus.isReadyLeader()) {
             for (ServerHealth server : autopilot.health().servers()) {
                 if (!server.healthy()) {
-                    current.put(
-                            server.id(), unhealthySince.getOrDefault(server.id(), clock.nanos()));
+                    current.put(server.id(), unhealthySince.getOrDefault(server.id(), clock.nanos()));
                 }
             }
         }
@@ -74,8 +71,8 @@ final class VoterTracker {
     }
 
     /**
-     * Returns the status of the voters. The leader combines gossip with Autopilot's health data;
-     * other servers have only gossip.
+     * Returns the status of the voters. The leader combines gossip with Autopilot's health data; other servers have
+     * only gossip.
      */
     Servers servers() {
         // Find the missing voters now, because the background task's result can be a second old.
@@ -84,7 +81,8 @@ final class VoterTracker {
         boolean isLeader = consensus.isReadyLeader();
         var unavailable = new TreeMap<String, Absent>(isLeader ? Map.of() : missingVoters);
         SortedSet<String> disconnected = disconnected(missingVoters.keySet());
-        int voters = (int) consensus.peers().stream().filter(Consensus.Peer::voter).count();
+        int voters =
+                (int) consensus.peers().stream().filter(Consensus.Peer::voter).count();
         if (isLeader) {
             long now = clock.nanos();
             for (ServerHealth server : autopilot.health().servers()) {
@@ -94,22 +92,18 @@ final class VoterTracker {
                 long unhealthyNanos = now - unhealthySince.getOrDefault(server.id(), now);
                 if (failure == null && unhealthyNanos >= UNHEALTHY_GRACE_PERIOD.toNanos()) {
                     boolean isDisconnected = disconnected.contains(server.address());
-                    failure =
-                            new Absent(
-                                    isDisconnected ? Absence.DISCONNECTED : Absence.UNHEALTHY,
-                                    since);
+                    failure = new Absent(isDisconnected ? Absence.DISCONNECTED : Absence.UNHEALTHY, since);
                 }
                 if (failure != null && server.voter() && !server.healthy()) {
                     unavailable.put(name, failure);
                 }
             }
         }
-        boolean leaderReachable =
-                consensus.leaderId().isPresent()
-                        && consensus
-                                .leaderAddress()
-                                .filter(leader -> disconnected.contains(leader))
-                                .isEmpty();
+        boolean leaderReachable = consensus.leaderId().isPresent()
+                && consensus
+                        .leaderAddress()
+                        .filter(leader -> disconnected.contains(leader))
+                        .isEmpty();
         return new Servers(isLeader || leaderReachable, voters, unavailable, disconnected);
     }
 
@@ -124,14 +118,9 @@ final class VoterTracker {
     }
 
     private Map<String, Absent> findMissingVoters(Map<String, Absent> previouslyMissing) {
-        Map<String, String> alive =
-                members.all().stream()
-                        .filter(member -> member.state() == MembershipView.State.ALIVE)
-                        .collect(
-                                Collectors.toMap(
-                                        MembershipView.Peer::id,
-                                        MembershipView.Peer::name,
-                                        (one, _) -> one));
+        Map<String, String> alive = members.all().stream()
+                .filter(member -> member.state() == MembershipView.State.ALIVE)
+                .collect(Collectors.toMap(MembershipView.Peer::id, MembershipView.Peer::name, (one, _) -> one));
         var current = new TreeMap<String, Absent>();
         for (Consensus.Peer peer : consensus.peers()) {
             // Gossip lists this server as alive only after its agent has finished starting.
@@ -139,13 +128,8 @@ final class VoterTracker {
                 String name = displayName(peer);
                 Absent previous = previouslyMissing.get(name);
                 boolean nameIsAlive = alive.containsValue(name);
-                Instant since =
-                        previous == null
-                                ? clock.now().minus(timeouts.toleratedPause())
-                                : previous.since();
-                current.put(
-                        name,
-                        new Absent(nameIsAlive ? Absence.DATA_LOST : Absence.UNREACHABLE, since));
+                Instant since = previous == null ? clock.now().minus(timeouts.toleratedPause()) : previous.since();
+                current.put(name, new Absent(nameIsAlive ? Absence.DATA_LOST : Absence.UNREACHABLE, since));
             }
         }
         return current;
@@ -156,8 +140,8 @@ final class VoterTracker {
     }
 
     /**
-     * Returns a voter's node name, or else its address, or else its ID. The name and the address
-     * are empty if this server has had no contact with the voter since it started.
+     * Returns a voter's node name, or else its address, or else its ID. The name and the address are empty if this
+     * server has had no contact with the voter since it started.
      */
     private static String displayName(String node, String address, String id) {
         if (!node.isEmpty()) {

@@ -16,16 +16,13 @@ import registry.testsupport.PermissionProbes;
 class ClusterFindingsTest {
     @Test
     void namesServerOnlyToTokenThatCanReadIt() {
-        List<ServerStatus> statuses =
-                List.of(status("first", "deny", ""), status("second", "allow", "no disk"));
+        List<ServerStatus> statuses = List.of(status("first", "deny", ""), status("second", "allow", "no disk"));
         List<String> needs = List.of("node:second:read");
 
         assertThat(findings(statuses, PermissionProbes.sufficient(needs).getFirst()))
                 .contains("allow on second", "Server second is waiting");
         for (String rules : PermissionProbes.insufficient(needs).values()) {
-            assertThat(findings(statuses, rules))
-                    .contains("deny on first")
-                    .doesNotContain("second");
+            assertThat(findings(statuses, rules)).contains("deny on first").doesNotContain("second");
         }
     }
 

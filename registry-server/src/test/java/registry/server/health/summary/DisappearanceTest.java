@@ -42,9 +42,10 @@ class DisappearanceTest {
     private static final long SECOND_NANOS = 1_000_000_000;
     private static final Duration OVER_A_DAY = Duration.ofHours(25);
 
-    @AutoClose private final TestServer test = new TestServer();
-    private final LogProposer proposer =
-            new LogProposer(test.consensus, (Fsm) test.consensus.applier(), Clock.SYSTEM);
+    @AutoClose
+    private final TestServer test = new TestServer();
+
+    private final LogProposer proposer = new LogProposer(test.consensus, (Fsm) test.consensus.applier(), Clock.SYSTEM);
     private final StateRecorder recorder = new StateRecorder(proposer);
     private final Set<String> unreachableHosts = new HashSet<>();
 
@@ -117,16 +118,15 @@ class DisappearanceTest {
     @ParameterizedTest
     @CsvSource({"node:a, dismiss", "service:web, dismiss", "node:a, expire", "service:web, expire"})
     void endedProblemStaysEndedUntilServiceDisappearsAgain(String id, String ending) {
-        Runnable appearAndDisappear =
-                () -> {
-                    register("a", "web", "passing");
-                    if (id.equals("node:a")) {
-                        removeNode("a");
-                    } else {
-                        publish("lb", "", true);
-                        deregister("a", "web");
-                    }
-                };
+        Runnable appearAndDisappear = () -> {
+            register("a", "web", "passing");
+            if (id.equals("node:a")) {
+                removeNode("a");
+            } else {
+                publish("lb", "", true);
+                deregister("a", "web");
+            }
+        };
         appearAndDisappear.run();
         record();
         elapsed = Duration.ofHours(23);
@@ -202,8 +202,7 @@ class DisappearanceTest {
 
     @ParameterizedTest
     @CsvSource({"service:web, null", "haproxy:lb:requests, '\"dc2\"'"})
-    void failedRequestsCannotBeDismissedAndCountOnlyWhileTheReportIsCurrent(
-            String id, String datacenter) {
+    void failedRequestsCannotBeDismissedAndCountOnlyWhileTheReportIsCurrent(String id, String datacenter) {
         register("a", "web", "passing");
         publishFailures(datacenter);
         assertThat(summary().state()).isEqualTo(HealthSummary.State.DOWN);
@@ -217,31 +216,19 @@ class DisappearanceTest {
 
     private void publishFailures(String datacenter) {
         setNode("lb", "passing");
-        String session =
-                test.createSession(
-                        new Session("", "", "lb", 0, "release", "", List.of(), null, 0, 0));
-        String report =
-                """
+        String session = test.createSession(new Session("", "", "lb", 0, "release", "", List.of(), null, 0, 0));
+        String report = """
                 {"node":"lb","inSync":true,"services":[{"key":"web","service":"web","datacenter":%s,"up":1,
                  "failedPercent":100,"failureImpact":"outage"}]}
-                """
-                        .formatted(datacenter);
-        test.kv(
-                new KvWrite(
-                        KvWrite.Verb.LOCK,
-                        "registry-haproxy/lb/x",
-                        report.getBytes(UTF_8),
-                        0,
-                        0,
-                        session));
+                """.formatted(datacenter);
+        test.kv(new KvWrite(KvWrite.Verb.LOCK, "registry-haproxy/lb/x", report.getBytes(UTF_8), 0, 0, session));
     }
 
     @Test
     void rejectsDismissalOfUnknownOrLiveProblem() {
         register("a", "web", "critical");
 
-        assertThatThrownBy(() -> dismiss("service:web"))
-                .hasMessageContaining("cannot be dismissed");
+        assertThatThrownBy(() -> dismiss("service:web")).hasMessageContaining("cannot be dismissed");
         assertThatThrownBy(() -> dismiss("service:db")).hasMessageContaining("No current problem");
     }
 
@@ -262,13 +249,12 @@ class DisappearanceTest {
     })
     void reportsLossOfLastHaproxy(String controller, String node, String expected) {
         register("a", "web", "passing");
-        String fields =
-                switch (controller) {
-                    case "stopped-with-haproxy" -> "\"stopped\":true,";
-                    case "stopped" -> "\"stopped\":true,\"serving\":true,";
-                    case "killed-after-haproxy" -> "\"problem\":\"no response\",";
-                    default -> "";
-                };
+        String fields = switch (controller) {
+            case "stopped-with-haproxy" -> "\"stopped\":true,";
+            case "stopped" -> "\"stopped\":true,\"serving\":true,";
+            case "killed-after-haproxy" -> "\"problem\":\"no response\",";
+            default -> "";
+        };
         publish("lb", fields, controller.equals("not-renewing"));
         renewalAge = Duration.ofSeconds(14);
         if (!node.equals("alive") && !node.equals("left")) {
@@ -305,8 +291,7 @@ class DisappearanceTest {
 
     @ParameterizedTest
     @CsvSource({"true, web db, 0", "true, web, 1", "false, web db, 1"})
-    void forgetsStoppedHaproxyOnlyIfItWasRetiredAndReplaced(
-            boolean isOrderly, String takenOver, int problems) {
+    void forgetsStoppedHaproxyOnlyIfItWasRetiredAndReplaced(boolean isOrderly, String takenOver, int problems) {
         register("a", "web", "passing");
         register("a", "db", "passing");
         String fields = isOrderly ? "\"stopped\":true," : "\"problem\":\"no response\",";
@@ -393,11 +378,10 @@ class DisappearanceTest {
                     case 2 -> deregister(name, name);
                     case 3 -> removeNode(name);
                     default ->
-                            problems.stream()
-                                    .filter(each -> each.dismissible() && each.name().equals(name))
-                                    .forEach(each ->
-                                            recorder.dismiss(
-                                                    each.id(), evaluation, problems, now()));
+                        problems.stream()
+                                .filter(each ->
+                                        each.dismissible() && each.name().equals(name))
+                                .forEach(each -> recorder.dismiss(each.id(), evaluation, problems, now()));
                 }
             }
             record();
@@ -416,22 +400,20 @@ class DisappearanceTest {
             addStates("job-" + age + "-", HistoryRetention.MAX_RECENT, null);
 
             assertThat(diagnosis()).isEqualTo(before);
-            assertThat(before.toString().contains("no_instances"))
-                    .isEqualTo(!age.equals(OVER_A_DAY));
+            assertThat(before.toString().contains("no_instances")).isEqualTo(!age.equals(OVER_A_DAY));
         }
     }
 
     /** Returns the fields of each problem that decide its message and its notifications. */
     private List<String> diagnosis() {
         return summary().problems().stream()
-                .map(each ->
-                        List.of(
-                                        each.id(),
-                                        each.kind().jsonValue(),
-                                        each.state(),
-                                        each.services(),
-                                        each.symptoms().stream().anyMatch(Symptom::outage))
-                                .toString())
+                .map(each -> List.of(
+                                each.id(),
+                                each.kind().jsonValue(),
+                                each.state(),
+                                each.services(),
+                                each.symptoms().stream().anyMatch(Symptom::outage))
+                        .toString())
                 .sorted()
                 .toList();
     }
@@ -451,8 +433,7 @@ class DisappearanceTest {
 
         var entries = test.state().table(HealthHistoryTable.CHANGES).rows().values();
         assertThat(entries.size()).isEqualTo(HistoryRetention.MAX_RECENT + limit);
-        assertThat(entries.stream().limit(2).map(HealthChange::serviceName))
-                .containsExactly("old0", "dismissed0");
+        assertThat(entries.stream().limit(2).map(HealthChange::serviceName)).containsExactly("old0", "dismissed0");
     }
 
     /** Records that the services {@code PREFIX0}, {@code PREFIX1} and so on are gone. */
@@ -471,13 +452,7 @@ class DisappearanceTest {
         var servers = new Servers(true, 1, new TreeMap<>(), new TreeSet<>());
         return new HealthEvaluator(
                 test.state(),
-                new Observations(
-                        now(),
-                        servers,
-                        unreachableHosts,
-                        _ -> now().minus(renewalAge),
-                        _ -> true,
-                        timeouts),
+                new Observations(now(), servers, unreachableHosts, _ -> now().minus(renewalAge), _ -> true, timeouts),
                 "");
     }
 
@@ -487,12 +462,7 @@ class DisappearanceTest {
 
     private List<String> problems() {
         return summary().problems().stream()
-                .map(each ->
-                        each.kind().jsonValue()
-                                + " "
-                                + each.state().jsonValue()
-                                + " "
-                                + each.services())
+                .map(each -> each.kind().jsonValue() + " " + each.state().jsonValue() + " " + each.services())
                 .toList();
     }
 
@@ -507,36 +477,27 @@ class DisappearanceTest {
     }
 
     private List<String> history(String service) {
-        return Json.tree(
-                        test.get(
-                                        "GET /v1/health/history",
-                                        "",
-                                        "states=",
-                                        "check=_service_state",
-                                        "service=" + service)
-                                .body())
+        return Json.tree(test.get("GET /v1/health/history", "", "states=", "check=_service_state", "service=" + service)
+                        .body())
                 .valueStream()
-                .map(change -> change.path("From").asText() + ">" + change.path("To").asText())
+                .map(change ->
+                        change.path("From").asText() + ">" + change.path("To").asText())
                 .toList()
                 .reversed();
     }
 
     private void register(String node, String service, String status) {
         setNode(node, "passing");
-        test.registerAsAgent(
-                """
+        test.registerAsAgent("""
                 {"Node": "%1$s", "Address": "x", "Service": {"Service": "%2$s"},
                  "Checks": [{"CheckID": "%2$s", "Name": "check", "ServiceID": "%2$s", "Status": "%3$s"}]}
-                """
-                        .formatted(node, service, status));
+                """.formatted(node, service, status));
     }
 
     private void setNode(String node, String status) {
-        test.registerAsAgent(
-                """
+        test.registerAsAgent("""
                 {"Node": "%s", "Address": "x", "Checks": [{"CheckID": "serfHealth", "Name": "serf", "Status": "%s"}]}
-                """
-                        .formatted(node, status));
+                """.formatted(node, status));
     }
 
     private void deregister(String node, String service) {
@@ -553,25 +514,21 @@ class DisappearanceTest {
     }
 
     private void publish(String node, String fields, boolean isLocked, List<String> services) {
-        List<String> backends =
-                services.stream().map("{\"service\":\"%s\",\"up\":1}"::formatted).toList();
+        List<String> backends = services.stream()
+                .map("{\"service\":\"%s\",\"up\":1}"::formatted)
+                .toList();
         publishBackends(node, fields, isLocked, backends);
     }
 
-    private void publishBackends(
-            String node, String fields, boolean isLocked, List<String> backends) {
+    private void publishBackends(String node, String fields, boolean isLocked, List<String> backends) {
         setNode(node, "passing");
         String key = "registry-haproxy/" + node + "/x";
-        String report =
-                """
+        String report = """
                 {"node":"%s",%s"inSync":true,"reportedAt":"%s","services":%s}
-                """
-                        .formatted(node, fields, now(), backends);
+                """.formatted(node, fields, now(), backends);
         test.put(key, report);
         if (isLocked) {
-            String session =
-                    test.createSession(
-                            new Session("", "", node, 0, "release", "", List.of(), null, 0, 0));
+            String session = test.createSession(new Session("", "", node, 0, "release", "", List.of(), null, 0, 0));
             test.kv(new KvWrite(KvWrite.Verb.LOCK, key, report.getBytes(UTF_8), 0, 0, session));
         }
     }

@@ -41,18 +41,17 @@ import registry.server.state.State;
 
 /** Tests the states and messages of the health summary. */
 class HealthEvaluatorTest {
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
+
     private String session = "";
 
     /**
-     * Each row lists instances as {@code SERVICE@NODE=STATE} and nodes as {@code NODE=STATE},
-     * followed by the expected state and headline.
+     * Each row lists instances as {@code SERVICE@NODE=STATE} and nodes as {@code NODE=STATE}, followed by the expected
+     * state and headline.
      */
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     | healthy | No services are registered
                     web@a=passing web@b=passing | healthy | Cluster is healthy
                     web@a=critical web@b=critical | down | web is down
@@ -83,8 +82,7 @@ class HealthEvaluatorTest {
 
     @ParameterizedTest
     @CsvSource({"critical, down", "passing, degraded"})
-    void keepsStartAndCauseOfOutageWhenNodeOfCriticalInstanceFails(
-            String otherInstance, String state) {
+    void keepsStartAndCauseOfOutageWhenNodeOfCriticalInstanceFails(String otherInstance, String state) {
         registerCheck("b", "web", otherInstance, "2026-01-02T10:00:00Z");
         registerCheck("a", "web", "critical", "2026-01-02T11:00:00Z");
         registerCheck("a", "", "critical", "2026-01-02T12:00:00Z");
@@ -126,9 +124,7 @@ class HealthEvaluatorTest {
                 MembershipView.State.ALIVE,
                 "",
                 Map.of(MembershipView.REJECTED_SERVICE_PREFIX, rejection));
-        var others =
-                new ArrayList<>(
-                        MemberFindings.of(members.all(), Authorizer.ALLOW_ALL, Instant.now()));
+        var others = new ArrayList<>(MemberFindings.of(members.all(), Authorizer.ALLOW_ALL, Instant.now()));
         var pressure = new Pressure(List.of(new Usage("s1", 100, 70)), true);
         HeapProblem.of(pressure, Authorizer.ALLOW_ALL).ifPresent(others::add);
 
@@ -159,8 +155,8 @@ class HealthEvaluatorTest {
     }
 
     /**
-     * Each row lists the status changes of an instance's check ({@code web}) and of its node's
-     * check ({@code node}). The first change is at 10:00, and the others follow hourly.
+     * Each row lists the status changes of an instance's check ({@code web}) and of its node's check ({@code node}).
+     * The first change is at 10:00, and the others follow hourly.
      */
     @ParameterizedTest
     @CsvSource({
@@ -178,8 +174,7 @@ class HealthEvaluatorTest {
         for (String change : changes.split(" ")) {
             String[] checkAndStatus = change.split("=");
             String service = checkAndStatus[0].equals("web") ? "web" : "";
-            registerCheck(
-                    "a", service, checkAndStatus[1], "2026-01-02T%d:00:00Z".formatted(hour++));
+            registerCheck("a", service, checkAndStatus[1], "2026-01-02T%d:00:00Z".formatted(hour++));
         }
 
         assertThat(webState().since()).isEqualTo("2026-01-02T%sZ".formatted(start));
@@ -204,10 +199,8 @@ class HealthEvaluatorTest {
                 .filteredOn(each -> each.name().equals("a"))
                 .map(Problem::since)
                 .containsExactly(start);
-        assertThat(
-                        Stream.concat(
-                                webState().causes().stream(),
-                                problems.stream().flatMap(each -> each.causes().stream())))
+        assertThat(Stream.concat(
+                        webState().causes().stream(), problems.stream().flatMap(each -> each.causes().stream())))
                 .filteredOn(each -> each.node().equals("a"))
                 .map(HealthSummary.Cause::since)
                 .containsOnly(start);
@@ -229,8 +222,7 @@ class HealthEvaluatorTest {
         registerCheck("a", "web", "critical", "2026-01-02T10:00:00Z");
         test.deregister("{\"Node\": \"a\", \"ServiceID\": \"web\"}");
         // Register the check without output, so that the history does not record it.
-        test.registerAsAgent(
-                """
+        test.registerAsAgent("""
                 {"Node": "a", "Address": "x", "Service": {"Service": "web"}, "Checks": [
                   {"CheckID": "check:web", "Name": "check", "ServiceID": "web", "Since": "2026-01-02T11:00:00Z"}]}
                 """);
@@ -263,23 +255,17 @@ class HealthEvaluatorTest {
         HealthSummary summary = summaryOf(servers);
 
         assertThat(summary.totals())
-                .isEqualTo(
-                        new HealthSummary.Totals(0, 0, 0, voters, voters - failed, tolerance, 0));
+                .isEqualTo(new HealthSummary.Totals(0, 0, 0, voters, voters - failed, tolerance, 0));
     }
 
-    /**
-     * Registers a check for the given service, or the node's {@code serfHealth} check if {@code
-     * service} is empty.
-     */
+    /** Registers a check for the given service, or the node's {@code serfHealth} check if {@code service} is empty. */
     private void registerCheck(String node, String service, String status, String since) {
         String checkId = service.isEmpty() ? "serfHealth" : "check:" + service;
         String instance = service.isEmpty() ? "null" : "{\"Service\": \"" + service + "\"}";
-        test.registerAsAgent(
-                """
+        test.registerAsAgent("""
                 {"Node": "%s", "Address": "x", "Service": %s, "Checks": [
                   {"CheckID": "%s", "Name": "check", "ServiceID": "%s", "Status": "%s", "Since": "%s", "Output": "output"}]}
-                """
-                        .formatted(node, instance, checkId, service, status, since));
+                """.formatted(node, instance, checkId, service, status, since));
     }
 
     private ServiceState webState() {
@@ -299,10 +285,7 @@ class HealthEvaluatorTest {
             if (!part.isEmpty()) {
                 String[] fields = part.split("[@=]");
                 boolean service = fields.length == 3;
-                register(
-                        service ? fields[0] : "",
-                        fields[fields.length - 2],
-                        fields[fields.length - 1]);
+                register(service ? fields[0] : "", fields[fields.length - 2], fields[fields.length - 1]);
             }
         }
     }
@@ -312,37 +295,27 @@ class HealthEvaluatorTest {
         for (int i = 0; i < changes; i++) {
             boolean passes = state.equals("passing") || (changes > 1 && i % 2 == 1);
             boolean maintained = state.equals("maintenance");
-            String id =
-                    maintained
-                            ? service.isEmpty()
-                                    ? "_node_maintenance"
-                                    : "_service_maintenance:" + service
-                            : service.isEmpty() ? "serfHealth" : "check:" + service;
-            test.registerAsAgent(
-                    """
+            String id = maintained
+                    ? service.isEmpty() ? "_node_maintenance" : "_service_maintenance:" + service
+                    : service.isEmpty() ? "serfHealth" : "check:" + service;
+            test.registerAsAgent("""
                     {"Node": "%s", "Address": "x", "Service": %s, "Checks": [{"CheckID": "%s", "Name": "%s",
                      "ServiceID": "%s", "Status": "%s", "Since": "%s", "Output": "no %d", "Notes": "new disk"}]}
-                    """
-                            .formatted(
-                                    node,
-                                    service.isEmpty()
-                                            ? "null"
-                                            : "{\"Service\":\"" + service + "\"}",
-                                    id,
-                                    id,
-                                    service,
-                                    passes
-                                            ? "passing"
-                                            : state.equals("warning") ? "warning" : "critical",
-                                    Instant.now().truncatedTo(ChronoUnit.MILLIS),
-                                    i));
+                    """.formatted(
+                            node,
+                            service.isEmpty() ? "null" : "{\"Service\":\"" + service + "\"}",
+                            id,
+                            id,
+                            service,
+                            passes ? "passing" : state.equals("warning") ? "warning" : "critical",
+                            Instant.now().truncatedTo(ChronoUnit.MILLIS),
+                            i));
         }
     }
 
     private HealthSummary summary(String... params) {
         return Json.read(
-                test.text(HealthSummaryEndpoint.SUMMARY.name(), "", params).getBytes(UTF_8),
-                HealthSummary.class);
+                test.text(HealthSummaryEndpoint.SUMMARY.name(), "", params).getBytes(UTF_8), HealthSummary.class);
     }
 
     private static HealthSummary summaryOf(Servers servers) {
@@ -351,9 +324,7 @@ class HealthEvaluatorTest {
 
     private static HealthEvaluator evaluator(State state, Servers servers) {
         Instant now = Instant.now();
-        var observed =
-                new Observations(
-                        now, servers, Set.of(), _ -> now, _ -> true, FailureTimeouts.DEFAULT);
+        var observed = new Observations(now, servers, Set.of(), _ -> now, _ -> true, FailureTimeouts.DEFAULT);
         return new HealthEvaluator(state, observed, "");
     }
 
@@ -390,22 +361,16 @@ class HealthEvaluatorTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            quoteCharacter = '`',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
                     _node_maintenance | To end maintenance, run on a: registry maint -disable
                     _service_maintenance:x'; y | To end maintenance, run on a: registry maint -disable -service='x'\\''; y'
                     serfHealth | Check the agent's log on a. With systemd: journalctl -u registry -u consul. To remove the node permanently, stop its host, keep it stopped, and run: registry force-leave a
                     http | ``
                     """)
     void suggestsRemediationForFailingCheck(String check, String remediation) {
-        test.registerAsAgent(
-                """
+        test.registerAsAgent("""
                 {"Node": "a", "Address": "x", "Checks": [{"CheckID": "%s", "Status": "critical", "Interval": "10s"}]}
-                """
-                        .formatted(check));
+                """.formatted(check));
         assertThat(advice(summary().problems().getFirst())).isEqualTo(remediation);
     }
 
@@ -415,8 +380,7 @@ class HealthEvaluatorTest {
         Problem web = summary().problems().getFirst();
         assertThat(web.causes())
                 .extracting(cause -> cause.checkId() + " " + cause.output() + " " + cause.changes())
-                .containsExactlyInAnyOrder(
-                        "check:web no 4 5", "_service_maintenance:web new disk 0");
+                .containsExactlyInAnyOrder("check:web no 4 5", "_service_maintenance:web new disk 0");
         assertThat(summary("service=DB").serviceStates())
                 .extracting(each -> each.title() + ": " + each.detail())
                 .contains(
@@ -441,23 +405,20 @@ class HealthEvaluatorTest {
         assertThat(summary().state()).isEqualTo(HealthSummary.State.DOWN);
         String down = "{\"server\":\"a/web\",\"state\":\"down\",\"reason\":\"can't connect\"}";
         assertThat(problemAfterReport("", row.formatted(0, down)))
-                .isEqualTo(
-                        "web is down: HAProxy on lb has no available instance (a/web is down: can't connect)");
+                .isEqualTo("web is down: HAProxy on lb has no available instance (a/web is down: can't connect)");
         // A second backend can select a tag that no instance has, for example for a canary.
         assertThat(problemAfterReport("", row.formatted(0, "") + "," + row.formatted(1, "")))
                 .isEqualTo("Cluster is healthy");
         assertThat(problemAfterReport("", row.formatted(0, down) + "," + row.formatted(1, "")))
                 .startsWith("web is down");
         assertThat(problemAfterReport("", row.replace("web", "wbe").formatted(0, "")))
-                .isEqualTo(
-                        "wbe is down: no instances are registered, but HAProxy on lb routes to it");
+                .isEqualTo("wbe is down: no instances are registered, but HAProxy on lb routes to it");
         assertThat(problemAfterReport("", row.formatted(1, "{}")))
                 .isEqualTo("HAProxy on lb has backends that differ from the catalog: web");
         assertThat(summary().problems().getFirst().services()).containsExactly("web");
         String failing =
                 "{\"service\":\"web\",\"up\":1,\"failedPercent\":%d,\"failureImpact\":\"%s\",\"failingServers\":[%s]}";
-        assertThat(problemAfterReport("", failing.formatted(5, "risk", "")))
-                .startsWith("web is degraded");
+        assertThat(problemAfterReport("", failing.formatted(5, "risk", ""))).startsWith("web is degraded");
         assertThat(problemAfterReport("", failing.formatted(100, "outage", "\"a/web\"")))
                 .startsWith("web is down");
         assertThat(messages(summary()))
@@ -468,31 +429,20 @@ class HealthEvaluatorTest {
                 .isEqualTo("HAProxy on lb has an expired certificate: /shop.pem");
         assertThat(problemAfterReport(expiring.formatted(2999), ""))
                 .isEqualTo("HAProxy on lb has a certificate that expires soon: /shop.pem");
-        assertThat(
-                        problemAfterReport(
-                                "\"inSync\":false,\"reportedAt\":\"2026-01-01T00:00:00Z\",", ""))
+        assertThat(problemAfterReport("\"inSync\":false,\"reportedAt\":\"2026-01-01T00:00:00Z\",", ""))
                 .startsWith("HAProxy on lb is out of sync: ");
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "true, missing, DEGRADED",
-        "true, , DEGRADED",
-        "false, missing, DOWN",
-        "false, skipped, DOWN"
-    })
+    @CsvSource({"true, missing, DEGRADED", "true, , DEGRADED", "false, missing, DOWN", "false, skipped, DOWN"})
     void backendWithoutServersIsNoOutageUntilHaproxyHasLoadedIt(
             boolean awaitsReload, String state, HealthSummary.State expected) {
         register("web@a=passing");
-        problemAfterReport(
-                "\"serving\":true,\"problem\":\"cannot bind socket\",",
-                """
+        problemAfterReport("\"serving\":true,\"problem\":\"cannot bind socket\",", """
                 {"key":"web","service":"web","up":1,"routed":true},
                 {"key":"second","service":"web","awaitsReload":%s,"differences":[%s]}
-                """
-                        .formatted(
-                                awaitsReload,
-                                state == null ? "" : "{\"state\":\"" + state + "\"}"));
+                """.formatted(
+                        awaitsReload, state == null ? "" : "{\"state\":\"" + state + "\"}"));
 
         assertThat(summary().state()).isEqualTo(expected);
     }
@@ -500,9 +450,7 @@ class HealthEvaluatorTest {
     @Test
     void describesEachFailingBackendOfAService() {
         register("web@a=passing");
-        problemAfterReport(
-                "",
-                """
+        problemAfterReport("", """
                 {"key":"live","service":"web","up":1,"failedPercent":100,"failureImpact":"outage"},
                 {"key":"test","service":"web","up":0,"differences":[{"state":"down"}]},
                 {"key":"fine","service":"web","up":1}
@@ -516,16 +464,12 @@ class HealthEvaluatorTest {
 
     /** HAProxy has not noticed the failure yet, and the backend "empty" selects no instance. */
     @ParameterizedTest
-    @CsvSource({
-        "web@a=critical, used empty, used",
-        "web@a=critical, empty, empty",
-        "a=critical, used empty, empty used"
+    @CsvSource({"web@a=critical, used empty, used", "web@a=critical, empty, empty", "a=critical, used empty, empty used"
     })
     void outageOfWholeServiceIncludesItsBackends(String failure, String backends, String expected) {
         register("web@a=passing");
         register(failure);
-        String row =
-                "{\"key\":\"%s\",\"service\":\"web\",\"published\":true,\"instances\":%d,\"up\":%<d}";
+        String row = "{\"key\":\"%s\",\"service\":\"web\",\"published\":true,\"instances\":%d,\"up\":%<d}";
         problemAfterReport(
                 "",
                 Stream.of(backends.split(" "))
@@ -548,21 +492,19 @@ class HealthEvaluatorTest {
     void reportsIndependentProblemsOfOneHaproxySeparately() {
         register("web@a=passing db@a=passing");
         String query = "\"up\":1,\"queryFailingSince\":\"2026-01-01T00:00:00Z\"";
-        String local =
-                "{\"service\":\"%s\",\"up\":1,\"differences\":[{\"server\":\"a/%1$s\",\"state\":\"%s\"}]}";
+        String local = "{\"service\":\"%s\",\"up\":1,\"differences\":[{\"server\":\"a/%1$s\",\"state\":\"%s\"}]}";
         String remote = "{\"service\":\"%s\",\"datacenter\":\"dc2\",%s}";
-        List<String> faults =
-                List.of(
-                        "\"problem\":\"rejected\",",
-                        "\"expiringCertificates\":{\"/a.pem\":\"2999-01-01T00:00:00Z\"},",
-                        local.formatted("web", "down"),
-                        local.formatted("db", "skipped"),
-                        remote.formatted("w", query),
-                        remote.formatted("x", "\"up\":0"),
-                        remote.formatted(
-                                "y", "\"up\":1,\"failedPercent\":5,\"failureImpact\":\"risk\""));
-        List<Problem> alone =
-                faults.stream().map(fault -> problemsWith(List.of(fault)).getFirst()).toList();
+        List<String> faults = List.of(
+                "\"problem\":\"rejected\",",
+                "\"expiringCertificates\":{\"/a.pem\":\"2999-01-01T00:00:00Z\"},",
+                local.formatted("web", "down"),
+                local.formatted("db", "skipped"),
+                remote.formatted("w", query),
+                remote.formatted("x", "\"up\":0"),
+                remote.formatted("y", "\"up\":1,\"failedPercent\":5,\"failureImpact\":\"risk\""));
+        List<Problem> alone = faults.stream()
+                .map(fault -> problemsWith(List.of(fault)).getFirst())
+                .toList();
         assertThat(alone).map(Problem::id).doesNotHaveDuplicates();
         assertThat(alone).allMatch(problem -> problem.symptoms().size() == 1);
 
@@ -575,8 +517,7 @@ class HealthEvaluatorTest {
     }
 
     private List<Problem> problemsWith(List<String> faults) {
-        var byType =
-                faults.stream().collect(Collectors.partitioningBy(each -> each.startsWith("{")));
+        var byType = faults.stream().collect(Collectors.partitioningBy(each -> each.startsWith("{")));
         problemAfterReport(
                 "\"serving\":true,\"inSync\":true," + String.join("", byType.get(false)),
                 String.join(",", byType.get(true)));
@@ -587,16 +528,12 @@ class HealthEvaluatorTest {
     @CsvSource({"0, true", "1, true", "0, false", "1, false"})
     void suggestsListenAddressAndFirewallOnlyIfHaproxyCannotConnect(int up, boolean unreachable) {
         register("web@a=passing web@b=passing");
-        problemAfterReport(
-                "",
-                """
+        problemAfterReport("", """
                 {"service":"web","up":%d,"differences":[{"server":"a/web","state":"down","unreachable":%s}]}
-                """
-                        .formatted(up, unreachable));
+                """.formatted(up, unreachable));
 
         assertThat(summary().problems()).hasSize(1);
-        assertThat(advice(summary().problems().getFirst()).contains("firewall"))
-                .isEqualTo(unreachable);
+        assertThat(advice(summary().problems().getFirst()).contains("firewall")).isEqualTo(unreachable);
     }
 
     @Test
@@ -606,32 +543,23 @@ class HealthEvaluatorTest {
 
         assertThat(problemAfterReport("", row.formatted("\"differences\":[{\"state\":\"new\"}]")))
                 .contains("differ from the catalog");
-        assertThat(
-                        problemAfterReport(
-                                "", row.formatted("\"failedPercent\":5,\"failureImpact\":\"new\"")))
+        assertThat(problemAfterReport("", row.formatted("\"failedPercent\":5,\"failureImpact\":\"new\"")))
                 .startsWith("web is degraded");
     }
 
     @Test
     void reportsDegradedWhenHaproxyFailsOverToAnotherDatacenter() {
         register("web@a=critical");
-        String row =
-                """
+        String row = """
                 {"service":"web","datacenter":%s,"backup":%s,"up":0,"stale":%s,"failedPercent":%s}\
                 """;
         assertThat(problemAfterReport("", row.formatted(null, "\"dc2\"", true, 0)))
                 .startsWith("web is degraded");
         assertThat(messages(summary()))
-                .containsExactly(
-                        "web is degraded: 0 of 1 instance passing; HAProxy has failed over to dc2");
-        assertThat(
-                        problemAfterReport(
-                                "",
-                                row.formatted(
-                                        null, "\"dc2\"", true, "100,\"failureImpact\":\"outage\"")))
+                .containsExactly("web is degraded: 0 of 1 instance passing; HAProxy has failed over to dc2");
+        assertThat(problemAfterReport("", row.formatted(null, "\"dc2\"", true, "100,\"failureImpact\":\"outage\"")))
                 .startsWith("web is down");
-        assertThat(problemAfterReport("", row.formatted(null, null, true, 0)))
-                .startsWith("web is down");
+        assertThat(problemAfterReport("", row.formatted(null, null, true, 0))).startsWith("web is down");
         register("web@a=passing");
         assertThat(problemAfterReport("", row.formatted("\"dc2\"", null, false, 0)))
                 .isEqualTo("HAProxy on lb has backends without an available instance: web in dc2");
@@ -640,8 +568,7 @@ class HealthEvaluatorTest {
 
     @ParameterizedTest
     @CsvSource({"5, risk, DEGRADED", "100, outage, DOWN"})
-    void reportsFailingRequestsToAnotherDatacenter(
-            int percent, String impact, HealthSummary.State expected) {
+    void reportsFailingRequestsToAnotherDatacenter(int percent, String impact, HealthSummary.State expected) {
         register("web@a=passing");
         String backend =
                 "{\"service\":\"db\",\"datacenter\":\"dc2\",\"up\":1,\"failedPercent\":%d,\"failureImpact\":\"%s\"}";
@@ -654,20 +581,13 @@ class HealthEvaluatorTest {
     private String problemAfterReport(String problem, String services) {
         String report = "{\"node\":\"lb\",%s\"services\":[%s]}".formatted(problem, services);
         if (session.isEmpty()) {
-            session =
-                    test.createSession(
-                            new Session("", "", "a", 0, "delete", "", List.of(), null, 0, 0));
+            session = test.createSession(new Session("", "", "a", 0, "delete", "", List.of(), null, 0, 0));
         }
-        test.kv(
-                new KvWrite(
-                        KvWrite.Verb.LOCK,
-                        "registry-haproxy/lb/x",
-                        report.getBytes(UTF_8),
-                        0,
-                        0,
-                        session));
+        test.kv(new KvWrite(KvWrite.Verb.LOCK, "registry-haproxy/lb/x", report.getBytes(UTF_8), 0, 0, session));
         HealthSummary summary = summary();
-        return summary.problems().isEmpty() ? summary.message() : messages(summary).getFirst();
+        return summary.problems().isEmpty()
+                ? summary.message()
+                : messages(summary).getFirst();
     }
 
     @Test
@@ -677,10 +597,7 @@ class HealthEvaluatorTest {
     }
 
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
+    @CsvSource(delimiter = '|', textBlock = """
                     true  | 3 | s3 | Server s3 is unreachable: 2 of 3 servers are available, and one more failure will cause a loss of quorum. Start s3, or check the network
                     true  | 5 | s3 | Server s3 is unreachable: 4 of 5 servers are available, and the cluster can tolerate 1 more failure. Start s3, or check the network
                     true  | 5 | s3 s4=UNHEALTHY | Server s3 is unreachable. Server s4 is running but unhealthy: 3 of 5 servers are available, and one more failure will cause a loss of quorum. Start s3, or check the network. Check the log on s4. With systemd: journalctl -u registry -u consul
@@ -701,9 +618,7 @@ class HealthEvaluatorTest {
             if (nameAndReason[0].equals("at")) {
                 disconnected.add(nameAndReason[1]);
             } else {
-                absent.put(
-                        nameAndReason[0],
-                        new Absent(Absence.valueOf(nameAndReason[1]), Instant.EPOCH));
+                absent.put(nameAndReason[0], new Absent(Absence.valueOf(nameAndReason[1]), Instant.EPOCH));
             }
         }
         var servers = new Servers(leader, count, absent, disconnected);

@@ -47,9 +47,8 @@ class HeapProblemTest {
 
     @Test
     void hidesNamesFromCallerWithoutNodeRead() {
-        assertThat(
-                        problem(true, new Authorizer("", CompiledPolicy.of(List.of(), false)))
-                                .toString())
+        assertThat(problem(true, new Authorizer("", CompiledPolicy.of(List.of(), false)))
+                        .toString())
                 .doesNotContain("s1", "s3");
     }
 }

@@ -31,7 +31,9 @@ final class ReportLimitTest {
     private static final int MAX_VALUE_BYTES = 512 << 10;
     private static final String SKIPPED = "HAProxy reports are too large to evaluate";
 
-    @AutoClose private final TestServer test = new TestServer();
+    @AutoClose
+    private final TestServer test = new TestServer();
+
     private String session = "";
 
     @Test
@@ -67,11 +69,8 @@ final class ReportLimitTest {
         test.put("registry-haproxy/a/huge", huge);
         store("lb", report("lb").put("problem", "broken"), true);
 
-        assertThat(summary().problems())
-                .extracting(Problem::title)
-                .contains(SKIPPED, "HAProxy on lb has a problem");
-        assertThat(summary().problems())
-                .anyMatch(each -> each.detail().endsWith("skipped registry-haproxy/a/huge"));
+        assertThat(summary().problems()).extracting(Problem::title).contains(SKIPPED, "HAProxy on lb has a problem");
+        assertThat(summary().problems()).anyMatch(each -> each.detail().endsWith("skipped registry-haproxy/a/huge"));
     }
 
     @Test
@@ -82,9 +81,7 @@ final class ReportLimitTest {
 
         var reports = HaproxyReports.of(pairs(), 100 << 10);
 
-        assertThat(reports.decoded())
-                .extracting(each -> each.report().node())
-                .containsExactly("new", "new", "old");
+        assertThat(reports.decoded()).extracting(each -> each.report().node()).containsExactly("new", "new", "old");
         assertThat(reports.skippedKeys()).hasSize(19);
     }
 
@@ -113,56 +110,38 @@ final class ReportLimitTest {
         int textLength = List.of(0, 200, 4000, 100_000).get(random.nextInt(4));
         int count = List.of(100, 1000, 4000).get(random.nextInt(3));
         String field =
-                pick(
-                        random,
-                        "node",
-                        "problem",
-                        "key",
-                        "service",
-                        "datacenter",
-                        "failureCause",
-                        "backup",
-                        "reason");
-        String list =
-                pick(random, "services", "differences", "failingServers", "expiringCertificates");
+                pick(random, "node", "problem", "key", "service", "datacenter", "failureCause", "backup", "reason");
+        String list = pick(random, "services", "differences", "failingServers", "expiringCertificates");
         String state = pick(random, "down", "skipped", "missing");
         boolean isDistinct = random.nextBoolean();
         boolean isRunning = random.nextBoolean();
         boolean isServing = random.nextBoolean();
         int failedPercent = random.nextInt(2) * 100;
         for (int i = 0; i < 20; i++) {
-            ObjectNode report =
-                    report("lb" + i)
-                            .put("serving", isServing)
-                            .put("problem", isServing ? null : "x");
+            ObjectNode report = report("lb" + i).put("serving", isServing).put("problem", isServing ? null : "x");
             ArrayNode backends = report.withArray("services");
-            ObjectNode first =
-                    backends.addObject().put("service", "web").put("routed", true).put("up", 1);
-            first.put("failedPercent", failedPercent)
-                    .put("failureImpact", failedPercent > 0 ? "outage" : "none");
+            ObjectNode first = backends.addObject()
+                    .put("service", "web")
+                    .put("routed", true)
+                    .put("up", 1);
+            first.put("failedPercent", failedPercent).put("failureImpact", failedPercent > 0 ? "outage" : "none");
             ObjectNode difference = first.putArray("differences").addObject().put("state", state);
             for (int j = 0; j < count; j++) {
                 String name = isDistinct ? i + "-" + j : "web";
                 switch (list) {
                     case "services" ->
-                            backends.addObject()
-                                    .put("service", name)
-                                    .put("routed", true)
-                                    .put("failedPercent", failedPercent);
+                        backends.addObject()
+                                .put("service", name)
+                                .put("routed", true)
+                                .put("failedPercent", failedPercent);
                     case "differences" ->
-                            first.withArray(list)
-                                    .addObject()
-                                    .put("server", name)
-                                    .put("state", state);
+                        first.withArray(list).addObject().put("server", name).put("state", state);
                     case "failingServers" -> first.withArray(list).add(name);
-                    default ->
-                            report.withObjectProperty(list)
-                                    .put(i + "-" + j, "2001-01-01T00:00:00Z");
+                    default -> report.withObjectProperty(list).put(i + "-" + j, "2001-01-01T00:00:00Z");
                 }
             }
             List.of(report, first, difference)
-                    .forEach(each ->
-                            each.put(field, each.path(field).asText("") + "x".repeat(textLength)));
+                    .forEach(each -> each.put(field, each.path(field).asText("") + "x".repeat(textLength)));
             store("lb" + i, report, isRunning);
         }
 
@@ -185,22 +164,12 @@ final class ReportLimitTest {
 
     private void store(String key, ObjectNode report, boolean isLocked) {
         if (session.isEmpty()) {
-            test.register(
-                    "{\"Node\":\"a\",\"Address\":\"10.0.0.1\",\"Service\":{\"Service\":\"web\"}}");
-            session =
-                    test.createSession(
-                            new Session("", "", "a", 0, "release", "", List.of(), null, 0, 0));
+            test.register("{\"Node\":\"a\",\"Address\":\"10.0.0.1\",\"Service\":{\"Service\":\"web\"}}");
+            session = test.createSession(new Session("", "", "a", 0, "release", "", List.of(), null, 0, 0));
         }
         var verb = isLocked ? KvWrite.Verb.LOCK : KvWrite.Verb.SET;
-        assertThat(
-                        test.kv(
-                                new KvWrite(
-                                        verb,
-                                        HaproxyReport.KV_PREFIX + key,
-                                        Json.write(report),
-                                        0,
-                                        0,
-                                        isLocked ? session : null)))
+        assertThat(test.kv(new KvWrite(
+                        verb, HaproxyReport.KV_PREFIX + key, Json.write(report), 0, 0, isLocked ? session : null)))
                 .isTrue();
     }
 
@@ -209,8 +178,6 @@ final class ReportLimitTest {
     }
 
     private HealthSummary summary() {
-        return Json.read(
-                test.text(HealthSummaryEndpoint.SUMMARY.name(), "").getBytes(UTF_8),
-                HealthSummary.class);
+        return Json.read(test.text(HealthSummaryEndpoint.SUMMARY.name(), "").getBytes(UTF_8), HealthSummary.class);
     }
 }

@@ -26,10 +26,6 @@ class SummaryCacheTest {
     }
 
     private HealthSummary get() {
-        return cache.get(
-                1,
-                Authorizer.ALLOW_ALL,
-                "",
-                () -> Json.read(new byte[] {'{', '}'}, HealthSummary.class));
+        return cache.get(1, Authorizer.ALLOW_ALL, "", () -> Json.read(new byte[] {'{', '}'}, HealthSummary.class));
     }
 }

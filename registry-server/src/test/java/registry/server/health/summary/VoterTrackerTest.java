@@ -26,8 +26,7 @@ class VoterTrackerTest {
     private final AutopilotHealthMonitor autopilot =
             new AutopilotHealthMonitor(store, consensus, members, AutopilotConfig.DEFAULT, clock);
     private final VoterTracker voters =
-            new VoterTracker(
-                    consensus, members, "s1", autopilot, new FailureTimeouts(PAUSE), clock);
+            new VoterTracker(consensus, members, "s1", autopilot, new FailureTimeouts(PAUSE), clock);
 
     @Test
     void reportsVoterAsSoonAsGossipMarksItFailed() {

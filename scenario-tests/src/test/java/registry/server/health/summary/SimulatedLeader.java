@@ -49,30 +49,16 @@ public final class SimulatedLeader implements Proposer, Inventory {
 
     @Override
     public <R> R propose(Op<R> op) {
-        var tx =
-                new Tx(
-                        state,
-                        state.index() + 1,
-                        clock.nanos() / 1_000_000,
-                        clock.now(),
-                        SCHEMA,
-                        _ -> {});
+        var tx = new Tx(state, state.index() + 1, clock.nanos() / 1_000_000, clock.now(), SCHEMA, _ -> {});
         R result = op.apply(tx);
         state = tx.after();
         return result;
     }
 
-    /**
-     * Evaluates and records the cluster's health, but only every 10 seconds while nothing changes.
-     */
+    /** Evaluates and records the cluster's health, but only every 10 seconds while nothing changes. */
     public HealthSummary summary() {
         Instant now = clock.now();
-        List<Object> inputs =
-                List.of(
-                        state.index(),
-                        hasLeader,
-                        Set.copyOf(failedNodes),
-                        now.getEpochSecond() / 10);
+        List<Object> inputs = List.of(state.index(), hasLeader, Set.copyOf(failedNodes), now.getEpochSecond() / 10);
         if (inputs.equals(evaluatedInputs) && !recorder.hasPending()) {
             return summary;
         }
@@ -100,8 +86,7 @@ public final class SimulatedLeader implements Proposer, Inventory {
     @Override
     public List<HaproxyReport> reports(String node) {
         return KvTable.list(state, HaproxyReport.KV_PREFIX + node + "/").stream()
-                .flatMap(
-                        pair -> HaproxyReports.of(List.of(pair), Long.MAX_VALUE).decoded().stream())
+                .flatMap(pair -> HaproxyReports.of(List.of(pair), Long.MAX_VALUE).decoded().stream())
                 .map(HaproxyReports.Entry::report)
                 .toList();
     }
@@ -111,15 +96,11 @@ public final class SimulatedLeader implements Proposer, Inventory {
         var unavailable = new TreeMap<String, Servers.Absent>();
         failedNodes.stream()
                 .filter(name -> name.startsWith("server"))
-                .forEach(name ->
-                        unavailable.put(
-                                name,
-                                new Servers.Absent(Servers.Absence.UNREACHABLE, Instant.EPOCH)));
+                .forEach(name -> unavailable.put(name, new Servers.Absent(Servers.Absence.UNREACHABLE, Instant.EPOCH)));
         var servers = new Servers(hasLeader, 3, unavailable, new TreeSet<>());
         return new HealthEvaluator(
                 state,
-                new Observations(
-                        now, servers, failedNodes, _ -> now, _ -> true, FailureTimeouts.DEFAULT),
+                new Observations(now, servers, failedNodes, _ -> now, _ -> true, FailureTimeouts.DEFAULT),
                 service);
     }
 }

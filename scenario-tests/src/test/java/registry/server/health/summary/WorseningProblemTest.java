@@ -37,8 +37,8 @@ import registry.server.kv.KvOp;
 import registry.server.session.SessionOp;
 
 /**
- * Follows each lasting problem of a host with each further failure of that host, through the real
- * summary and watch. The host {@code server1} runs HAProxy and one of two instances of {@code web}.
+ * Follows each lasting problem of a host with each further failure of that host, through the real summary and watch.
+ * The host {@code server1} runs HAProxy and one of two instances of {@code web}.
  */
 class WorseningProblemTest {
     private static final String HOST = "server1";
@@ -51,19 +51,13 @@ class WorseningProblemTest {
     private final SimulatedLeader leader = new SimulatedLeader(clock);
     private final List<String> messages = new ArrayList<>();
     private final Map<String, String> states = new HashMap<>();
-    private final SimulatedWatch watch =
-            new SimulatedWatch(
-                    leader,
-                    clock,
-                    notification -> {
-                        messages.add(notification.path("text").asText());
-                        notification
-                                .path("Changes")
-                                .forEach(each ->
-                                        states.put(
-                                                each.path("ID").asText(),
-                                                each.path("To").asText()));
-                    });
+    private final SimulatedWatch watch = new SimulatedWatch(leader, clock, notification -> {
+        messages.add(notification.path("text").asText());
+        notification
+                .path("Changes")
+                .forEach(each ->
+                        states.put(each.path("ID").asText(), each.path("To").asText()));
+    });
     private final TreeMap<String, String> metadata = new TreeMap<>();
     private long usedHeapPercent;
     private String session;
@@ -89,8 +83,7 @@ class WorseningProblemTest {
         HAPROXY_SKIPS_INSTANCE(site -> site.difference("skipped")),
         HAPROXY_CHECK_FAILS(site -> site.difference("down")),
         QUERY_FAILS(site -> site.failQueries("web")),
-        REMOTE_REQUESTS_FAIL(site ->
-                site.backend(REMOTE + ", 'up': 1, 'failedPercent': 5, 'failureImpact': 'risk'")),
+        REMOTE_REQUESTS_FAIL(site -> site.backend(REMOTE + ", 'up': 1, 'failedPercent': 5, 'failureImpact': 'risk'")),
         REMOTE_BACKEND_EMPTY(site -> site.backend(REMOTE + ", 'up': 0, 'routed': true")),
         HAPROXY_HANGS(site -> site.report("'serving': false, 'problem': 'does not respond'")),
         CONTROLLER_CRASHES(site -> site.publish(KvWrite.Verb.UNLOCK)),
@@ -122,16 +115,14 @@ class WorseningProblemTest {
                 && switch (second) {
                     case HOST_FAILS -> true;
                     case HAPROXY_HANGS, CONTROLLER_CRASHES -> isOfHaproxy;
-                    case NODE_CHECK_WARNS, NODE_CHECK_FAILS ->
-                            first.compareTo(Failure.INSTANCE_WARNS) >= 0;
+                    case NODE_CHECK_WARNS, NODE_CHECK_FAILS -> first.compareTo(Failure.INSTANCE_WARNS) >= 0;
                     case CERTIFICATE_EXPIRED,
                             CA_EXPIRED,
                             REGISTRATION_TOKEN_DELETED,
                             HEAP_FULL,
                             INSTANCE_FAILS,
                             HAPROXY_CERTIFICATE_EXPIRED,
-                            REMOTE_BACKEND_EMPTY ->
-                            second == Failure.values()[first.ordinal() + 1];
+                            REMOTE_BACKEND_EMPTY -> second == Failure.values()[first.ordinal() + 1];
                     default -> false;
                 };
     }
@@ -209,14 +200,8 @@ class WorseningProblemTest {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "risk, true, healthy",
-        "risk, false, unknown",
-        "outage, true, healthy",
-        "outage, false, unknown"
-    })
-    void failedRequestsToAnotherDatacenterAreResolvedOnlyBySuccesses(
-            String impact, boolean succeeding, String end) {
+    @CsvSource({"risk, true, healthy", "risk, false, unknown", "outage, true, healthy", "outage, false, unknown"})
+    void failedRequestsToAnotherDatacenterAreResolvedOnlyBySuccesses(String impact, boolean succeeding, String end) {
         backend(REMOTE + ", 'up': 1, 'failedPercent': 20, 'failureImpact': '" + impact + "'");
         run(LONGER_THAN_RISK_DELAY);
         backend(REMOTE + ", 'up': 1, 'succeeding': " + succeeding);
@@ -242,11 +227,10 @@ class WorseningProblemTest {
     private void failQueries(String... services) {
         String backend =
                 "{'key': '%s', 'service': '%1$s', 'up': 1, 'queryFailingSince': '%s', 'error': 'SECRET lacks read permission'}";
-        report(
-                "'services': "
-                        + Stream.of(services)
-                                .map(name -> backend.formatted(name, clock.now()))
-                                .toList());
+        report("'services': "
+                + Stream.of(services)
+                        .map(name -> backend.formatted(name, clock.now()))
+                        .toList());
     }
 
     private void run(Duration time) {
@@ -258,9 +242,7 @@ class WorseningProblemTest {
         boolean isAlive = !leader.failedNodes.contains(HOST);
         var state = isAlive ? MembershipView.State.ALIVE : MembershipView.State.FAILED;
         var member = new Peer(HOST, HOST, HOST, true, 0, state, new TreeMap<>(), metadata);
-        List<Problem> problems =
-                new ArrayList<>(
-                        MemberFindings.of(List.of(member), Authorizer.ALLOW_ALL, clock.now()));
+        List<Problem> problems = new ArrayList<>(MemberFindings.of(List.of(member), Authorizer.ALLOW_ALL, clock.now()));
         if (isAlive && usedHeapPercent > 50) {
             var usage = new Usage(HOST, 100 << 20, usedHeapPercent << 20);
             HeapProblem.of(new Pressure(List.of(usage), usedHeapPercent > 70), Authorizer.ALLOW_ALL)
@@ -283,10 +265,7 @@ class WorseningProblemTest {
         }
         session = new UUID(0, clock.nanos()).toString();
         leader.propose(
-                new SessionOp.Create(
-                        new Session(
-                                session, "", HOST, 0, Session.RELEASE, "", List.of(), null, 0, 0),
-                        0));
+                new SessionOp.Create(new Session(session, "", HOST, 0, Session.RELEASE, "", List.of(), null, 0, 0), 0));
         backend(REMOTE + ", 'up': 1, 'succeeding': true");
     }
 
@@ -302,16 +281,14 @@ class WorseningProblemTest {
     }
 
     private void haproxyCertificate(int daysLeft) {
-        report(
-                "'expiringCertificates': {'shop.pem': '%s'}"
-                        .formatted(clock.now().plus(Duration.ofDays(daysLeft))));
+        report("'expiringCertificates': {'shop.pem': '%s'}"
+                .formatted(clock.now().plus(Duration.ofDays(daysLeft))));
     }
 
     /** HAProxy differs from the catalog for the other host's instance. */
     private void difference(String state) {
-        backend(
-                "'key': 'web', 'service': 'web', 'up': 1, 'differences': [{'server': '%s/web', 'state': '%s'}]"
-                        .formatted(OTHER_HOST, state));
+        backend("'key': 'web', 'service': 'web', 'up': 1, 'differences': [{'server': '%s/web', 'state': '%s'}]"
+                .formatted(OTHER_HOST, state));
     }
 
     private void backend(String fields) {
@@ -319,13 +296,8 @@ class WorseningProblemTest {
     }
 
     private void report(String fields) {
-        report =
-                "{'node': '%s', 'reportedAt': '%s', 'inSync': true, %s%s}"
-                        .formatted(
-                                HOST,
-                                clock.now(),
-                                fields.contains("'serving'") ? "" : "'serving': true, ",
-                                fields);
+        report = "{'node': '%s', 'reportedAt': '%s', 'inSync': true, %s%s}"
+                .formatted(HOST, clock.now(), fields.contains("'serving'") ? "" : "'serving': true, ", fields);
         publish(KvWrite.Verb.LOCK);
     }
 
@@ -335,15 +307,11 @@ class WorseningProblemTest {
     }
 
     private void check(String node, String service, String id, String status) {
-        String instance =
-                service.isEmpty()
-                        ? ""
-                        : "'Service': {'ID': '%s', 'Service': '%1$s'}, ".formatted(service);
+        String instance = service.isEmpty() ? "" : "'Service': {'ID': '%s', 'Service': '%1$s'}, ".formatted(service);
         String registration =
                 "{'Node': '%s', 'Address': '%1$s', %s'Checks': [{'Node': '%1$s', 'ServiceID': '%s', 'CheckID': '%s', 'Name': 'check', 'Status': '%s', 'Since': '%s'}]}"
                         .formatted(node, instance, service, id, status, clock.now());
-        leader.propose(
-                new CatalogOp.Register(Json.read(json(registration), CatalogRegistration.class)));
+        leader.propose(new CatalogOp.Register(Json.read(json(registration), CatalogRegistration.class)));
     }
 
     private static byte[] json(String singleQuoted) {
