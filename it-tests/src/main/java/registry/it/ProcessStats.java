@@ -25,8 +25,7 @@ public record ProcessStats(Duration cpu, long residentBytes) {
         Path proc = Path.of("/proc", Long.toString(pid));
         try {
             String stat = Files.readString(proc.resolve("stat"));
-            // The command name may contain spaces and parentheses, so count fields from the last
-            // parenthesis.
+            // The command name may contain spaces and parentheses, so count fields from the last parenthesis.
             String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
             long ticks = Long.parseLong(fields[UTIME]) + Long.parseLong(fields[STIME]);
             return new ProcessStats(Duration.ofMillis(ticks * 1000 / TICKS_PER_SECOND), resident(proc));

@@ -108,9 +108,8 @@ final class AclReplicationIT {
 
             primary.kill();
             await().until(() -> status(secondary).contains("LastErrorMessage"));
-            // Unknown tokens must be denied while the primary datacenter is down. Consul differs
-            // here: it grants every permission to the first request that presents an unknown
-            // secret ID.
+            // Unknown tokens must be denied while the primary datacenter is down. Consul differs here: it grants every
+            // permission to the first request that presents an unknown secret ID.
             assertThat(secondary.sendAs("made up", "PUT", "/v1/kv/a", "y").status())
                     .isEqualTo(403);
             assertThat(secondary.sendAs("made up", "GET", "/v1/kv/a", "").status())

@@ -90,8 +90,7 @@ final class DatacentersIT {
         assertThat(Dns.addresses(DC1_PORTS[1], "web.service.dc2.consul")).containsExactly("10.0.0.1 0");
         assertThat(dc1.cli("catalog", "nodes", "-datacenter=dc2").out()).contains("dc2-s1");
         assertThat(dc1.cli("status", "-datacenter=dc2").out()).contains("Cluster is healthy");
-        // The command must fail, because an agent cannot list the LAN members of another
-        // datacenter.
+        // The command must fail, because an agent cannot list the LAN members of another datacenter.
         assertThat(dc1.cli("members", "-datacenter=dc2").exit()).isEqualTo(1);
         assertThat(dc1.cli("members", "-wan").out())
                 .containsPattern("dc1-s1\\.dc1 .* alive")

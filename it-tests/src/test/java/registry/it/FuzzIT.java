@@ -69,8 +69,7 @@ final class FuzzIT {
                 AgentProcess.agent().with("node_name", "keeper").start()) {
             List<Socket> slow = openSlowSenders(agent);
             writeBaselineData(agent);
-            // Warm up with a fifth of the inputs, so that compiled code and permanent buffers do
-            // not count as a leak.
+            // Warm up with a fifth of the inputs, so that compiled code and permanent buffers do not count as a leak.
             send(agent, new FuzzInputs(random, CAPTURES), count / 5, validator);
             assertNoFailures(agent, validator, seed);
             deleteFuzzData(agent);
@@ -133,9 +132,8 @@ final class FuzzIT {
             assertThat(agent.get("/v1/kv/keep/" + i + "?raw").text()).isEqualTo("value " + i);
         }
         assertThat(get(agent, "/v1/catalog/service/keep")).as("catalog").hasSize(100);
-        // Read the service's own checks instead of using ?passing, which also considers node
-        // checks. A fuzz input may have created a failing node check that cannot be deregistered,
-        // because its ID is not valid in a URL.
+        // Read the service's own checks instead of using ?passing, which also considers node checks. A fuzz input may
+        // have created a failing node check that cannot be deregistered, because its ID is not valid in a URL.
         JsonNode checks = get(agent, "/v1/health/checks/keep-local");
         assertThat(checks).as("checks of the local service").hasSize(1);
         assertThat(checks.get(0).get("Status").asText()).isEqualTo("passing");

@@ -138,8 +138,7 @@ final class FuzzInputs {
         boolean destructive = method.equals("DELETE")
                 || (path.contains("/operator/") && !method.equals("GET"))
                 || path.contains("/snapshot")
-                // A delete-tree operation would delete all keys if the fuzzer removed or
-                // emptied its key.
+                // A delete-tree operation would delete all keys if the fuzzer removed or emptied its key.
                 || request.path("body").toString().contains("delete-tree");
         if (!request.has("method") || changesMembership || streams || blocks || destructive) {
             return;
@@ -277,8 +276,7 @@ final class FuzzInputs {
             query.append(pick("&", "&", "&&", ";"));
         }
         if (random.nextInt(3) == 0) {
-            // Never send a long wait time, because a blocking query would be indistinguishable
-            // from a hang.
+            // Never send a long wait time, because a blocking query would be indistinguishable from a hang.
             query.append("wait=")
                     .append(pick(WAITS))
                     .append("&index=")

@@ -222,10 +222,9 @@ final class HostSettingsIT {
         Path consul = Files.createSymbolicLink(directory.resolve("consul"), Launcher.registry());
         Path wrapper = script(
                 "starter",
-                // Run the probe once to record the expected settings. Script checks get the
-                // default handling of SIGHUP and SIGINT even if the agent was started under
-                // nohup, so reset both signals for this run too. They do not get the
-                // agent's JVM options.
+                // Run the probe once to record the expected settings. Script checks get the default handling of SIGHUP
+                // and SIGINT even if the agent was started under nohup, so reset both signals for this run too. They do
+                // not get the agent's JVM options.
                 "#!/bin/sh\nulimit -Sn 1000; env --default-signal=HUP,INT -u REGISTRY_JAVA_OPTS %s %s/wanted\nexec %s \"$@\"\n"
                         .formatted(probe, directory, consul));
         var check = Map.of("name", "c", "interval", "1s", "args", List.of("" + probe, directory + "/got"));

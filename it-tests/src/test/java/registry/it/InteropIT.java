@@ -38,8 +38,7 @@ final class InteropIT {
         try {
             assertThat(run.waitFor(5, MINUTES)).as("script exited").isTrue();
         } finally {
-            // Send SIGTERM instead of SIGKILL, so that the script can stop the agent that it
-            // started.
+            // Send SIGTERM instead of SIGKILL, so that the script can stop the agent that it started.
             run.destroy();
         }
         String log = Files.readString(output, UTF_8);

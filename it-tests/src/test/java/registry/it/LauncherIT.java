@@ -88,9 +88,8 @@ class LauncherIT {
         Files.createSymbolicLink(old.resolve("java"), Path.of("/bin/false"));
         Files.writeString(dir.resolve("jdk-17/release"), "JAVA_VERSION=\"17.0.1\"\n");
         Map<String, String> path = Map.of("JAVA_HOME", old.getParent().toString(), "PATH", old + ":" + currentPath());
-        // The fake Java 17 is /bin/false, which prints nothing, so any output shows that the
-        // launcher skipped it. The output is either the version of a newer Java or an error saying
-        // that no suitable Java was found.
+        // The fake Java 17 is /bin/false, which prints nothing, so any output shows that the launcher skipped it. The
+        // output is either the version of a newer Java or an error saying that no suitable Java was found.
         Result result = run(HOME, with(path, "REGISTRY_JAVA_OPTS", "-version"), "members");
         assertThat(result.err()).containsAnyOf("build 2", "registry needs Java 25 or newer");
     }

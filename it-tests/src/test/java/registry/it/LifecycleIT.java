@@ -68,9 +68,8 @@ final class LifecycleIT {
     /** Without {@code retry_join_wan}, the agent must not start any WAN federation threads or open the WAN port. */
     @Test
     void startsNoWanResourcesInSingleDatacenter(AgentProcess agent) throws Exception {
-        // The agent starts another transport, with its own timer thread, for each remote
-        // datacenter that it connects to. Reading the names fails if any thread exits during the
-        // read.
+        // The agent starts another transport, with its own timer thread, for each remote datacenter that it connects
+        // to. Reading the names fails if any thread exits during the read.
         await().ignoreExceptionsInstanceOf(IOException.class)
                 .untilAsserted(
                         () -> assertThat(ProcessStats.threadNames(agent.pid())).containsOnlyOnce("transport-timer"));

@@ -146,9 +146,8 @@ final class OverloadIT {
                 int httpOrServer = ports[idle.size() % 2 * 3];
                 idle.add(new Socket(InetAddress.getLoopbackAddress(), httpOrServer));
             }
-            // The writer connects only after all idle connections are open. Otherwise, its
-            // connection would be the oldest one from this address, and a new idle connection could
-            // evict it.
+            // The writer connects only after all idle connections are open. Otherwise, its connection would be the
+            // oldest one from this address, and a new idle connection could evict it.
             for (int n = 0; n < 20; n++) {
                 assertThat(writer.send(put, HttpResponse.BodyHandlers.ofString())
                                 .body())

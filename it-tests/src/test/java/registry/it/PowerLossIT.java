@@ -77,7 +77,7 @@ final class PowerLossIT {
         }
         acknowledged += runOnNewDisk(underLoad, seed, (agent, load) -> load.awaitMore(200 + random.nextInt(400)));
         System.out.printf(
-                "power loss: %d losses, %d of them on a new node, %d writes " + "acknowledged, 0 lost, seed %d%n",
+                "power loss: %d losses, %d of them on a new node, %d writes acknowledged, 0 lost, seed %d%n",
                 beforeReady + firstWrites + underLoad, beforeReady + firstWrites, acknowledged, seed);
     }
 

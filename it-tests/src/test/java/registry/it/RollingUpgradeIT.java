@@ -175,9 +175,8 @@ final class RollingUpgradeIT {
                 writer.awaitMore(20);
                 written = writer.stop();
             }
-            // Repeat the external node's registration, which was first applied while the servers
-            // ran different versions. All servers must end up with the same entry, including its
-            // indexes.
+            // Repeat the external node's registration, which was first applied while the servers ran different
+            // versions. All servers must end up with the same entry, including its indexes.
             register(third, external);
             for (AgentProcess server : List.of(first, second, third)) {
                 await().untilAsserted(() -> assertThat(readExternalNode(server))

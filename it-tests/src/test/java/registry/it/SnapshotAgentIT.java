@@ -59,8 +59,7 @@ final class SnapshotAgentIT {
             awaitNewerSnapshot(newest);
             Awaitility.await()
                     .until(() -> agent.get("/v1/agent/metrics").text().contains("snapshot_agent.last_success"));
-            // Old snapshots are deleted after the new one appears, and the kill may have left an
-            // extra one behind.
+            // Old snapshots are deleted after the new one appears, and the kill may have left an extra one behind.
             Awaitility.await()
                     .pollDelay(Duration.ZERO)
                     .untilAsserted(() -> assertThat(savedSnapshots()).hasSizeBetween(1, 3));

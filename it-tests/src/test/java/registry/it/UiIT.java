@@ -171,9 +171,9 @@ final class UiIT {
                         .toList());
         open("#/services/many");
         browser.awaitText(".name-cell", "many-000");
-        browser.awaitTrue("document.querySelector('table').scrollIntoView(false),"
-                + " document.querySelectorAll('tbody').length === 6"
-                + " && document.querySelectorAll('tbody tr').length < 500");
+        browser.awaitTrue(
+                "document.querySelector('table').scrollIntoView(false), document.querySelectorAll('tbody').length === 6"
+                        + " && document.querySelectorAll('tbody tr').length < 500");
         browser.awaitText(".name-cell", "many-599");
         browser.awaitTrue("scrollTo(0, 0), document.querySelector('tbody tr') !== null");
         browser.awaitText(".name-cell", "many-000");

@@ -125,9 +125,8 @@ public final class Agent implements AgentControl, AutoCloseable {
             if (gracefully) {
                 agent.leaveCluster();
             }
-            // Clear the stored cluster ID only if an operator requested the leave through the API.
-            // A client agent also leaves on SIGTERM by default, but it must keep the ID across an
-            // ordinary restart.
+            // Clear the stored cluster ID only if an operator requested the leave through the API. A client agent also
+            // leaves on SIGTERM by default, but it must keep the ID across an ordinary restart.
             if (gracefully && !shutdown.isBySignal()) {
                 agent.cluster.forgetCluster();
             }

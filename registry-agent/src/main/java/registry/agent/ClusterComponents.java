@@ -150,8 +150,7 @@ final class ClusterComponents {
         if (!datacenters.authenticatesServers()) {
             throw ApiException.rejected("cannot send acl.tokens.replication over an unauthenticated connection; "
                     + "on this server, either enable verify_outgoing, or set encrypt "
-                    + "with both encrypt_verify_incoming and encrypt_verify_outgoing "
-                    + "enabled");
+                    + "with both encrypt_verify_incoming and encrypt_verify_outgoing enabled");
         }
         return storage.tokens.secret(AgentTokenType.REPLICATION).orElse("");
     }

@@ -67,8 +67,7 @@ record ConfigReloader(
         reloaded.errors().forEach(error -> log.error("{}", error));
         AgentConfig next = reloaded.config();
         List<String> restartKeys = new ArrayList<>(loaded.changesRequiringRestart(reloaded));
-        // A new gossip key that has already been installed through the keyring API does not
-        // require a restart.
+        // A new gossip key that has already been installed through the keyring API does not require a restart.
         if (data.keyring.keys().contains(reloaded.settings().path("encrypt").asText())) {
             restartKeys.remove("encrypt");
         }
@@ -136,7 +135,7 @@ record ConfigReloader(
         if (watches != null) {
             watches.reload(definitions);
         } else if (!definitions.isEmpty()) {
-            log.warn("watches are disabled because they require the HTTP API; set ports.http" + " or ports.https");
+            log.warn("watches are disabled because they require the HTTP API; set ports.http or ports.https");
         }
     }
 }

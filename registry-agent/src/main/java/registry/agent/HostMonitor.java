@@ -99,8 +99,7 @@ final class HostMonitor implements AutoCloseable {
             if (Arrays.equals(in.readNBytes(ELF_MAGIC.length), ELF_MAGIC)) {
                 return Optional.of(launcher
                         + " has been replaced, so a restart may start Consul with outdated "
-                        + "data; link it to registry again, or reinstall registry-agent if "
-                        + "it still links there");
+                        + "data; link it to registry again, or reinstall registry-agent if it still links there");
             }
         } catch (IOException e) {
             log.debug("failed to read the launcher: error={}", e.toString());

@@ -42,8 +42,7 @@ final class SecurityReport {
             log.warn("primary_datacenter is set without verify_server_hostname, so "
                     + "acl.tokens.replication could be sent to a host that impersonates a "
                     + "server at a retry_join_wan address. That host needs only the "
-                    + "gossip key or any certificate from your CA. Enable "
-                    + "verify_server_hostname on this server");
+                    + "gossip key or any certificate from your CA. Enable verify_server_hostname on this server");
         }
     }
 

@@ -77,8 +77,7 @@ final class CompletionCommand {
         String current = words.getLast();
         candidates(commands, words.subList(0, words.size() - 1), current, includesValues, terminal).stream()
                 .filter(candidate -> candidate.startsWith(current))
-                // Omit names that contain control characters, because they cannot be passed to
-                // the shell unchanged.
+                // Omit names that contain control characters, because they cannot be passed to the shell unchanged.
                 .filter(candidate -> Terminal.printable(candidate, "").equals(candidate))
                 .distinct()
                 .sorted()

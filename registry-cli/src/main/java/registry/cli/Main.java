@@ -61,8 +61,7 @@ public final class Main {
     private static final Pattern TRAILING_FLAG_COMMANDS = Pattern.compile(
             "acl check|catalog .*|checks history|dismiss|kv get|members|services list|snapshot inspect|status|validate|why");
 
-    // These lists define the sections of the top-level help. All other commands are listed under
-    // "Operate the cluster".
+    // These lists define the sections of the top-level help. All other commands are listed under "Operate the cluster".
     private static final List<String> INSPECT_COMMANDS =
             List.of("catalog", "checks", "info", "members", "monitor", "status", "why");
     private static final List<String> DATA_COMMANDS =
@@ -217,8 +216,7 @@ public final class Main {
         HostEnvironment.setProcessName(Main.class);
         if (isAgent(args)) {
             if (Runtime.getRuntime().availableProcessors() == 1) {
-                // With a single carrier thread, compressing a large response would block all other
-                // virtual threads.
+                // With a single carrier thread, compressing a large response would block all other virtual threads.
                 System.setProperty("jdk.virtualThreadScheduler.parallelism", "2");
             }
             AsyncLogStream.replaceStandardOutputs(AgentLog::logDroppedLines);

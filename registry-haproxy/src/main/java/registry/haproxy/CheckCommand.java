@@ -32,8 +32,7 @@ final class CheckCommand {
         }
         Path file = HaproxyMain.configFile(flags);
         ControllerConfig baseConfig = HaproxyMain.readConfig(flags);
-        // Add a dummy service for each publish rule, so that the rule is validated even if no
-        // service matches it yet.
+        // Add a dummy service for each publish rule, so that the rule is validated even if no service matches it yet.
         List<Match> dummyServices = new ArrayList<>();
         for (PublishRule rule : baseConfig.publish()) {
             dummyServices.add(new Match(rule.name(), "check-" + dummyServices.size()));

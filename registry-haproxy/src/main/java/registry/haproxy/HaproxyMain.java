@@ -44,8 +44,7 @@ public final class HaproxyMain {
 
     public static void main(String[] args) {
         HostEnvironment.setProcessName(HaproxyMain.class);
-        // Disable the JVM's DNS cache, which could hide a changed record for longer than
-        // resolve_interval.
+        // Disable the JVM's DNS cache, which could hide a changed record for longer than resolve_interval.
         Security.setProperty("networkaddress.cache.ttl", "0");
         Security.setProperty("networkaddress.cache.negative.ttl", "0");
         if (args.length > 0 && args[0].equals("run")) {

@@ -458,8 +458,7 @@ final class ControllerFaultTest extends ControllerFixture {
             registry.put("web", "w2", "127.0.0.1", 20002);
             awaitServing(20001, 20002);
             await().until(() -> controller.report().path("problem").asText().contains("No space left"));
-            // Kill HAProxy while the disk is full. The controller must restart it with the
-            // outdated configuration file.
+            // Kill HAProxy while the disk is full. The controller must restart it with the outdated configuration file.
             MasterCli.Processes before = processes();
             before.workers().forEach(RealHaproxy::kill);
             RealHaproxy.kill(before.pid());

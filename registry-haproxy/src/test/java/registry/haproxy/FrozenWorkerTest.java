@@ -38,8 +38,7 @@ final class FrozenWorkerTest extends ControllerFixture {
                         && loadedVersion() > 0);
             }
 
-            // Freeze the old worker that registry-haproxy queries first. The other old worker must
-            // still be processed.
+            // Freeze the old worker that registry-haproxy queries first. The other old worker must still be processed.
             long frozen = processes().old().iterator().next();
             signal("-STOP", frozen);
             try {

@@ -180,8 +180,7 @@ final class HaproxyControllerTest extends ControllerFixture {
                                 "%[src]: name is not a valid"));
                 load.close();
                 assertThat(load.failures()).isEmpty();
-                // After a reload, the old worker's frontends are stopped. The status must not
-                // report them as a problem.
+                // After a reload, the old worker's frontends are stopped. The status must not report them as a problem.
                 assertThat(status()).doesNotContain(" is not accepting connections: ");
             }
             assertThat(httpGet(sharedFrontend, "hidden.example.org", "/")).startsWith("HTTP/1.1 404");

@@ -263,9 +263,8 @@ class HaproxyMainTest {
             process.destroy();
             assertThat(process.waitFor(WAIT_SECONDS, SECONDS)).isTrue();
 
-            // Change the registered port while the controller is stopped. The DNS lookup still
-            // fails, so the restarted controller must combine the new port with the cached IP
-            // address.
+            // Change the registered port while the controller is stopped. The DNS lookup still fails, so the restarted
+            // controller must combine the new port with the cached IP address.
             registry.putWith("db", "d1", 1, "\"Address\":\"db.example\",\"Meta\":{\"sql\":\"20006\"}");
             process = run(log);
             awaitOnlyServer("db", "127.0.0.6:20006");

@@ -143,8 +143,7 @@ final class HealthCheckTest extends ControllerFixture {
             start(service("mode: tcp"));
             awaitSavedState(primary.port(), slot -> slot.isUp());
             awaitSavedState(replica.port(), slot -> slot.hasFailedCheck());
-            // Stall the checks, so that only the saved state distinguishes the primary from the
-            // replica.
+            // Stall the checks, so that only the saved state distinguishes the primary from the replica.
             primary.stallChecks();
             replica.stallChecks();
             reload();

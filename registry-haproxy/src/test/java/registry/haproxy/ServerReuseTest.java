@@ -52,8 +52,7 @@ final class ServerReuseTest extends ControllerFixture {
                 registry.put("web", "w", "", third.port());
                 awaitUp(third);
 
-                // Before HAProxy 3.2, the third instance needs a reload, which closes the
-                // connection.
+                // Before HAProxy 3.2, the third instance needs a reload, which closes the connection.
                 if (loadedVersion() == version) {
                     assertThat(request(client, "")).endsWith("new");
                 } else {

@@ -254,9 +254,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
                         try {
                             onStatus.accept(RpcCodec.status(bytes), System.nanoTime() - startNanos);
                         } catch (RpcCodec.MalformedFrameException | ApiException e) {
-                            // Ignore the error. If it persists, the next request to this
-                            // server
-                            // reports it.
+                            // Ignore the error. If it persists, the next request to this server reports it.
                         }
                     }
                 });

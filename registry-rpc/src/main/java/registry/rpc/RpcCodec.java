@@ -168,8 +168,7 @@ public final class RpcCodec {
         for (int n = 0; n < count; n++) {
             int length = in.getInt();
             int from = in.position();
-            // Advance the position first, so that an out-of-range length fails before any memory
-            // is allocated.
+            // Advance the position first, so that an out-of-range length fails before any memory is allocated.
             in.position(from + length);
             strings.add(new String(in.array(), in.arrayOffset() + from, length, StandardCharsets.UTF_8));
         }

@@ -117,8 +117,7 @@ final class AclImporter {
             };
             ops.add(op);
         }
-        // Even built-in objects count: Consul may have replicated them, or its management tokens
-        // may have been deleted.
+        // Even built-in objects count: Consul may have replicated them, or its management tokens may have been deleted.
         return tx -> {
             AclTables.markBootstrapped(tx);
             return all(ops).apply(tx);

@@ -84,8 +84,7 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
             if (isBucket && Arrays.equals(key, name)) {
                 ByteBuffer in = ByteBuffer.wrap(value).order(ByteOrder.LITTLE_ENDIAN);
                 long root = in.getLong(0);
-                // A small bucket is stored inline, as a page that follows the bucket
-                // header.
+                // A small bucket is stored inline, as a page that follows the bucket header.
                 ByteBuffer first = root == 0
                         ? in.slice(PAGE_HEADER, value.length - PAGE_HEADER).order(ByteOrder.LITTLE_ENDIAN)
                         : page(root);

@@ -78,8 +78,7 @@ public record ConsulAgentStateReader(List<ObjectNode> services, List<ObjectNode>
                 try {
                     JsonNode json = Json.tree(Files.readAllBytes(file));
                     Duration age = Files.getLastModifiedTime(file).toInstant().until(now);
-                    // Skip definitions that came from configuration files, because the agent loads
-                    // those files itself.
+                    // Skip definitions that came from configuration files, because the agent loads those files itself.
                     ObjectNode body = isFromConfigFile(json) ? null : reader.apply(json, age);
                     if (body != null) {
                         read.add(body);

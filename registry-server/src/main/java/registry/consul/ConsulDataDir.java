@@ -171,8 +171,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         if (parts == null) {
             log.error(
                     "skipping a Consul write that spans several Raft log entries, because its "
-                            + "first entry is not among the entries that follow the snapshot: "
-                            + "index={}",
+                            + "first entry is not among the entries that follow the snapshot: index={}",
                     entry.index());
             return;
         }

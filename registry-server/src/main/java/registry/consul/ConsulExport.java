@@ -93,8 +93,7 @@ public final class ConsulExport {
         var entry = new TarArchiveEntry(name);
         entry.setSize(size);
         entry.setMode(0600);
-        // Use whole seconds, because a fractional modification time would add a pax extended
-        // header to the archive.
+        // Use whole seconds, because a fractional modification time would add a pax extended header to the archive.
         entry.setModTime(Instant.now().getEpochSecond() * 1000);
         return entry;
     }

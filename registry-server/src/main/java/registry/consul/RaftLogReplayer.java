@@ -77,8 +77,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
         } catch (JsonProcessingException e) {
             ImportReport.count(skipped, "commands of type " + MessageType.title(type) + " that could not be parsed");
         } catch (MessagePackException | IllegalArgumentException | ClassCastException e) {
-            // The command is not MessagePack, has an unknown verb, or has a scalar in place of a
-            // map.
+            // The command is not MessagePack, has an unknown verb, or has a scalar in place of a map.
             throw new IOException("failed to parse command " + index + " of Consul's Raft log: " + e, e);
         }
     }

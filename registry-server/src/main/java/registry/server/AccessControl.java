@@ -71,9 +71,8 @@ final class AccessControl implements AclFilter {
         try {
             return tokens.resolve(state, credential.secret());
         } catch (ApiException e) {
-            // The token may be new and not yet replicated to this server. Report it as unknown
-            // only if this server is the leader and has already created the built-in tokens.
-            // Otherwise return a retriable error.
+            // The token may be new and not yet replicated to this server. Report it as unknown only if this server is
+            // the leader and has already created the built-in tokens. Otherwise return a retriable error.
             boolean isAuthoritative = consensus.isReadyLeader() && state.index(TokenResolver.SCOPE) > 0;
             throw isAuthoritative ? e : ApiException.noLeader();
         }
@@ -90,9 +89,8 @@ final class AccessControl implements AclFilter {
             return state;
         }
         if (request.route().has(RouteFlag.UNFILTERED)) {
-            // This route hides no rows. The filter below accepts every key, and exists only to
-            // count the keys that a transaction examines, so that expensive reads can be
-            // throttled.
+            // This route hides no rows. The filter below accepts every key, and exists only to count the keys that a
+            // transaction examines, so that expensive reads can be throttled.
             var all = new FilteredTables(state, new HashMap<>(state.tables()), onRow);
             all.addFiltered(KvTable.PAIRS, row -> true);
             return all.toState(state.indexes());

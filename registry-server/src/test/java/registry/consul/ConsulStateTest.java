@@ -173,8 +173,7 @@ class ConsulStateTest {
         list.forEach(row -> rows.add(((ObjectNode) row).without(List.of("Hash", "SecretID"))));
         // Skip the initial management token, which comes from the test cluster's configuration.
         rows.removeIf(row -> row.path("Description").asText().startsWith("Initial"));
-        // Skip the built-in policy that Consul added in 1.16. The test data was recorded with an
-        // older version.
+        // Skip the built-in policy that Consul added in 1.16. The test data was recorded with an older version.
         rows.removeIf(row -> row.path("Name").asText().startsWith("builtin/"));
         return rows;
     }

@@ -131,8 +131,7 @@ class ExtremeValuesTest {
             "PUT /v1/acl/replication",
             // Dismissal needs the ID of a current problem.
             "PUT /v1/health/dismiss/",
-            // Login needs a signed JWT, and logout needs a token from a login. LoginTest
-            // covers both routes.
+            // Login needs a signed JWT, and logout needs a token from a login. LoginTest covers both routes.
             "POST /v1/acl/login",
             "POST /v1/acl/logout",
             // These are the catch-all routes for unsupported ACL endpoints.
@@ -429,9 +428,8 @@ class ExtremeValuesTest {
             long number = 0;
             for (int round = 0; round < MIN_ROUNDS || (round < MAX_ROUNDS && !neverApplied.isEmpty()); round++) {
                 for (int i = 0; i < 8 * types.size(); i++) {
-                    // Start with one valid command of each type. ACLs can be bootstrapped only
-                    // once, so random commands that ran first could prevent the bootstrap command
-                    // from ever succeeding.
+                    // Start with one valid command of each type. ACLs can be bootstrapped only once, so random commands
+                    // that ran first could prevent the bootstrap command from ever succeeding.
                     boolean firstPass = round == 0 && i < types.size();
                     json.setExtremeRate(firstPass ? 0 : json.pick(EXTREME_RATES));
                     Class<? extends Op<?>> type = (firstPass ? types.get(i) : json.pick(types)).opClass();

@@ -183,9 +183,8 @@ class PermissionChangeTest {
         policy("", "second", services("two"));
         String[] secrets = {"token=" + token("first")[1], "token=" + token("second")[1]};
 
-        // An odd epoch means that the first token may currently be allowed to read the shared
-        // service. The epoch is incremented before the permission is granted and again after it is
-        // revoked.
+        // An odd epoch means that the first token may currently be allowed to read the shared service. The epoch is
+        // incremented before the permission is granted and again after it is revoked.
         var epoch = new AtomicInteger();
         var running = new CompletableFuture<Void>();
         Thread changes = Thread.ofPlatform().start(() -> {

@@ -85,8 +85,7 @@ public final class RandomWrites {
             String session = test.createSession(requested);
             test.kv(new KvWrite(KvWrite.Verb.LOCK, key, new byte[] {'l'}, 0, 0, session));
         } catch (ApiException e) {
-            // The session cannot be created if the node or its check does not exist, or if the
-            // check is critical.
+            // The session cannot be created if the node or its check does not exist, or if the check is critical.
         }
     }
 }

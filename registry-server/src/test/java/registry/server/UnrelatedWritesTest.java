@@ -109,8 +109,7 @@ class UnrelatedWritesTest {
             open.forEach((query, pending) -> assertThat(TestServer.get(pending).index())
                     .as("%s: %s", description, query)
                     .isGreaterThan(lastUnrelatedIndex));
-            // The expiry of this deletion under the prefix lowers its index, so it is not
-            // unrelated.
+            // The expiry of this deletion under the prefix lowers its index, so it is not unrelated.
             expireTombstones();
         }
     }

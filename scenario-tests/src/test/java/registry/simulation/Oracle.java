@@ -155,8 +155,7 @@ final class Oracle {
                     named.addAll(names);
                 }
                 case "degraded" -> {
-                    // A failed node may be named early, in the message about the outage that it
-                    // caused.
+                    // A failed node may be named early, in the message about the outage that it caused.
                     int delay = id.startsWith("node:") && !Collections.disjoint(names, newlyAnnounced)
                             ? 0
                             : RISK_DELAY_SECONDS;

@@ -108,8 +108,7 @@ final class Site {
             if (host.isServer() || (!host.isInMaintenance && !host.isMaintenanceRegistered)) {
                 oracle.risk(host.name, host);
             } else if (host.isInMaintenance != host.isMaintenanceRegistered) {
-                // The maintenance started or ended without a quorum, so the servers cannot know
-                // that.
+                // The maintenance started or ended without a quorum, so the servers cannot know that.
                 oracle.possibleRisk(host.name, host);
             }
         }

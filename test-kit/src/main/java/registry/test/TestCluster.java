@@ -108,7 +108,7 @@ public sealed class TestCluster implements AutoCloseable permits TestClusterExte
         Running current = running;
         if (current == null) {
             throw new IllegalStateException(
-                    "the cluster is not running: call start(), or declare the JUnit extension in a " + "static field");
+                    "the cluster is not running: call start(), or declare the JUnit extension in a static field");
         }
         return current;
     }

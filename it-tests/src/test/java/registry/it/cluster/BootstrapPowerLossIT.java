@@ -51,8 +51,7 @@ final class BootstrapPowerLossIT {
         int roundNumber = 0;
         for (; shouldRunRound.test(roundNumber); roundNumber++) {
             try (Cluster cluster = Cluster.of(3).disks(64).prepare()) {
-                // In every fourth round, only one server loses power. In the other rounds, all
-                // servers lose power.
+                // In every fourth round, only one server loses power. In the other rounds, all servers lose power.
                 boolean singleVictim = roundNumber % (FULL_OUTAGES_PER_CYCLE + 1) == FULL_OUTAGES_PER_CYCLE;
                 List<Node> victims = singleVictim ? List.of(cluster.nodes().get(random.nextInt(3))) : cluster.nodes();
                 acknowledged += cutPowerAndVerify(

@@ -52,8 +52,7 @@ final class ClientRestartIT {
             }
 
             String session = acquireLock(client, server);
-            // leave_on_terminate is now true (the default for clients), so SIGTERM makes the agent
-            // leave.
+            // leave_on_terminate is now true (the default for clients), so SIGTERM makes the agent leave.
             client.agent().signal("TERM");
             await().untilAsserted(() -> assertThat(state(server)).doesNotContain("\"Service\":\"web\"", session));
         }

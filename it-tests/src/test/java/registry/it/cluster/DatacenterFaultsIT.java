@@ -178,9 +178,8 @@ final class DatacenterFaultsIT {
                 assertAllSucceeded("brief WAN partition", remoteLoad.drain(), 12_000);
                 assertAllSucceeded("local datacenter during the remote faults", localLoad.drain(), 5_000);
             }
-            // Measure the idle traffic before the test sends any stale read. A stale read of a
-            // remote datacenter creates a cache entry, and the background refresh of that entry
-            // would add traffic.
+            // Measure the idle traffic before the test sends any stale read. A stale read of a remote datacenter
+            // creates a cache entry, and the background refresh of that entry would add traffic.
             assertIdleTrafficIsLow(localServers.getFirst(), remoteServers);
             assertReadTakesOneRoundTrip(cluster, client, remoteServers);
             assertPartitionIsReported(cluster, client, localServers.getFirst(), remoteServers);

@@ -256,8 +256,7 @@ final class DiscoveryWorkload extends Workload {
         try {
             client.put("/v1/catalog/register", registration.getBytes(UTF_8), QUERY_TIMEOUT);
         } catch (IOException e) {
-            // A failed update is harmless, because other workers also advance the index through
-            // the other servers.
+            // A failed update is harmless, because other workers also advance the index through the other servers.
         }
         LockSupport.parkNanos(QUERY_INTERVAL.multipliedBy(2).toNanos());
     }

@@ -53,8 +53,7 @@ final class FullHeapIT {
                 if (response.isOk()) {
                     acceptedKeys.add("fill/" + i);
                 } else {
-                    // On an overloaded host a write may also fail with a timeout, in which case
-                    // the loop continues.
+                    // On an overloaded host a write may also fail with a timeout, in which case the loop continues.
                     error = response.text();
                 }
             }

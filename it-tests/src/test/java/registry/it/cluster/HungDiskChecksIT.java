@@ -68,9 +68,8 @@ final class HungDiskChecksIT {
             }
             awaitStatusOfAllChecks(observer, hung, "critical");
 
-            // A leadership transfer starts a new Raft term. On a server with a hung disk, JRaft
-            // blocks while it fsyncs the new term. Check results from that server must still reach
-            // the catalog.
+            // A leadership transfer starts a new Raft term. On a server with a hung disk, JRaft blocks while it fsyncs
+            // the new term. Check results from that server must still reach the catalog.
             transferLeadership(leader, observer);
             for (Node node : hung) {
                 node.put("/v1/agent/check/pass/service:reported", "");

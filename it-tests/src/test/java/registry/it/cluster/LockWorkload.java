@@ -120,8 +120,7 @@ final class LockWorkload extends Workload {
             }
             hold(client, worker, session, requestedAt);
         } catch (IOException e) {
-            // The outcome is unknown, so the session may hold the lock. Destroy the session in the
-            // next iteration.
+            // The outcome is unknown, so the session may hold the lock. Destroy the session in the next iteration.
             if (worker.session != null) {
                 worker.abandonedSession = worker.session;
                 worker.session = null;

@@ -142,8 +142,7 @@ final class MixedFaultsIT {
                 System.out.printf(
                         "%smix: %d register operations, %d acknowledged writes, %d lock "
                                 + "acquisitions (%d ended by session invalidation), %d watch rounds, %d "
-                                + "failure detection polls, %d rejected writes, %d discovery responses, "
-                                + "seed %d%n",
+                                + "failure detection polls, %d rejected writes, %d discovery responses, seed %d%n",
                         nemesis.summary(),
                         registers.completedCount(),
                         durability.count(),

@@ -352,10 +352,9 @@ final class Nemesis {
      */
     private ActiveFault recoverAndReturnOldServers(List<Node> lost) {
         Node survivor = others(lost).getFirst();
-        // The recovery keeps only the writes that have reached the survivor. To ensure that these
-        // include all acknowledged writes, kill one of the other two servers and commit one more
-        // write. That write needs the survivor for its quorum, so it commits only after the
-        // survivor has caught up.
+        // The recovery keeps only the writes that have reached the survivor. To ensure that these include all
+        // acknowledged writes, kill one of the other two servers and commit one more write. That write needs the
+        // survivor for its quorum, so it commits only after the survivor has caught up.
         lost.getFirst().kill();
         timeToWrite(Fault.OLD_SERVERS_RETURN, List.of(survivor));
         cluster.kill(List.of(lost.getLast(), survivor));
@@ -399,8 +398,7 @@ final class Nemesis {
             try {
                 healthyNode.client().put("/v1/kv/large/" + i, new byte[LARGE_VALUE_BYTES], REQUEST_TIMEOUT);
             } catch (IOException e) {
-                // Ignore the failure. Writes can fail if the server with the full disk is the
-                // leader.
+                // Ignore the failure. Writes can fail if the server with the full disk is the leader.
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new IllegalStateException("interrupted", e);

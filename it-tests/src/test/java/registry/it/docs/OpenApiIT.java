@@ -135,8 +135,7 @@ final class OpenApiIT {
             readEverything(client);
             send(client, DELETES);
 
-            // Repeat the reads with names that do not exist, to validate responses that contain
-            // nulls and empty lists.
+            // Repeat the reads with names that do not exist, to validate responses that contain nulls and empty lists.
             variables.putAll(Map.of("service", "absent", "node", "absent", "name", "absent"));
             readEverything(client);
         }

@@ -191,9 +191,8 @@ final class EchoClient implements AutoCloseable {
         try {
             socket.getOutputStream().write(frame.array());
         } catch (IOException e) {
-            // The server may have sent GOAWAY and then closed the connection. Ignore the write
-            // error, so that the caller can still read that frame. If there is no such frame, the
-            // read fails.
+            // The server may have sent GOAWAY and then closed the connection. Ignore the write error, so that the
+            // caller can still read that frame. If there is no such frame, the read fails.
         }
     }
 

@@ -129,8 +129,7 @@ final class FloodIT {
                 socket.getInputStream().transferTo(OutputStream.nullOutputStream());
                 openSockets.remove(socket);
             } catch (IOException e) {
-                // The agent is expected to reject some of these requests by closing the
-                // connection.
+                // The agent is expected to reject some of these requests by closing the connection.
             }
             LockSupport.parkNanos(RETRY_DELAY_NANOS);
         }

@@ -51,9 +51,8 @@ final class HaproxyAccessIT {
             for (String remainingRules : List.of(SERVICE_READ_RULE, "")) {
                 setPolicyRules(agent, remainingRules);
                 HaproxyEnvironment.await(() -> site.report().contains("token lacks read permission"));
-                // When all instances disappear, registry-haproxy keeps serving them for a grace
-                // period of two seconds. Run the load for longer than that, so that the grace
-                // period cannot hide a failure.
+                // When all instances disappear, registry-haproxy keeps serving them for a grace period of two seconds.
+                // Run the load for longer than that, so that the grace period cannot hide a failure.
                 load.runFor(Duration.ofMillis(2500));
                 setPolicyRules(agent, SERVICE_READ_RULE + NODE_READ_RULE);
                 HaproxyEnvironment.await(() -> !site.report().contains("token lacks read permission"));

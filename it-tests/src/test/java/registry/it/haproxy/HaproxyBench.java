@@ -210,7 +210,7 @@ final class HaproxyBench {
         HostileRegistrations.Outcome outcome =
                 new HostileRegistrations(site, Measurements.random("hostile registrations")).attack(200, 1_000);
         System.err.printf(
-                "%d rejected by the registry, %d accepted but invalid; injections %s, " + "not reported in status %s%n",
+                "%d rejected by the registry, %d accepted but invalid; injections %s, not reported in status %s%n",
                 outcome.rejected(), outcome.accepted(), outcome.injections(), outcome.unreported());
         table.add(BenchmarkRow.HOSTILE_INJECTIONS, outcome.injections().size());
         table.add(BenchmarkRow.HOSTILE_FAILED, outcome.failed());

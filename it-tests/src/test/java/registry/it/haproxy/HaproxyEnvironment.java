@@ -333,8 +333,7 @@ public final class HaproxyEnvironment implements AutoCloseable {
                 .pollDelay(Duration.ZERO)
                 .ignoreExceptionsInstanceOf(ConditionTimeoutException.class)
                 .until(() -> {
-                    // HAProxy ignores a reload request that arrives during another reload, so
-                    // retry.
+                    // HAProxy ignores a reload request that arrives during another reload, so retry.
                     socket.reload();
                     Awaitility.await()
                             .atMost(RELOAD_RETRY_DELAY)

@@ -121,9 +121,8 @@ final class PatroniIT {
         awaitWritesOn(first);
         startAsReplica(site, second);
 
-        // Trigger a failover by killing only Patroni, so that the former primary keeps running and
-        // accepts writes. Reload HAProxy beforehand, so that an old HAProxy worker holds the
-        // pooled connections to that primary.
+        // Trigger a failover by killing only Patroni, so that the former primary keeps running and accepts writes.
+        // Reload HAProxy beforehand, so that an old HAProxy worker holds the pooled connections to that primary.
         site.reloadHaproxy();
         awaitWritesOn(first);
         first.killPatroni();

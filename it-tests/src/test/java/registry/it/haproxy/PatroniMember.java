@@ -61,8 +61,7 @@ final class PatroniMember implements AutoCloseable {
     void start() throws IOException {
         List<String> command = new ArrayList<>();
         if (System.getProperty("user.name").equals("root")) {
-            // PostgreSQL cannot run as root, so run it in a user namespace that maps root to the
-            // user "nobody".
+            // PostgreSQL cannot run as root, so run it in a user namespace that maps root to the user "nobody".
             command.addAll(List.of("unshare", "--user", "--map-user=65534", "--map-group=65534"));
         }
         command.addAll(List.of("patroni", directory.resolve("patroni.yaml").toString()));

@@ -48,8 +48,7 @@ final class SingleWriterIT {
             first.put(agent, "/v1/agent/check/fail/service:c", "");
             awaitWriterChange(first, pool, b);
 
-            // Instance b must remain the writer when c recovers and when the output of b's check
-            // changes.
+            // Instance b must remain the writer when c recovers and when the output of b's check changes.
             first.put(agent, "/v1/agent/check/pass/service:c", "");
             first.put(agent, "/v1/agent/check/pass/service:b?note=changed", "");
             try (HaproxyEnvironment second = start(secondDir)) {

@@ -45,8 +45,7 @@ class EntrypointTest {
 
     @BeforeEach
     void installFakePrograms() throws IOException {
-        // Copy the script, because some tests run it as another user, who may be unable to read
-        // the source tree.
+        // Copy the script, because some tests run it as another user, who may be unable to read the source tree.
         script = Files.copy(SCRIPT, directory.resolve("docker-entrypoint.sh"));
         data = Files.createDirectory(directory.resolve("data"));
         config = Files.createDirectory(directory.resolve("config"));

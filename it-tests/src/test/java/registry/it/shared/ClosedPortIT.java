@@ -62,9 +62,8 @@ final class ClosedPortIT {
     void changesLeaderWhenLeaderPortIsBlocked() {
         cluster.closePort(List.of(leader), cluster.nodes());
         await().until(() -> cluster.leader().filter(followers::contains).isPresent());
-        // Writes must also succeed on the former leader. That server does not know the new leader,
-        // because the new leader cannot connect to it. It therefore forwards requests through any
-        // server that it can reach.
+        // Writes must also succeed on the former leader. That server does not know the new leader, because the new
+        // leader cannot connect to it. It therefore forwards requests through any server that it can reach.
         for (Node node : cluster.nodes()) {
             await().untilAsserted(() -> assertThat(write(node).text()).contains("true"));
         }

@@ -175,9 +175,8 @@ final class FailoverIT {
         counters.forEach(Worker::start);
         await().until(() -> counters.getFirst().successCount.get() > 1);
         watchers.forEach(Worker::start);
-        // Workers are closed in list order, so put the watchers first. A watcher can stop only
-        // when its blocking query returns. If the counters had already stopped writing, that query
-        // would block until its timeout.
+        // Workers are closed in list order, so put the watchers first. A watcher can stop only when its blocking query
+        // returns. If the counters had already stopped writing, that query would block until its timeout.
         var workers = new ArrayList<Worker>(watchers);
         workers.addAll(counters);
         for (Scenario scenario : SCENARIOS) {
@@ -210,7 +209,7 @@ final class FailoverIT {
                     .isEqualTo(Long.toString(counter.value));
         }
         System.out.printf(
-                "check-and-set through client agents: %d and %d increments, none lost " + "or duplicated%n",
+                "check-and-set through client agents: %d and %d increments, none lost or duplicated%n",
                 counters.get(0).value, counters.get(1).value);
     }
 

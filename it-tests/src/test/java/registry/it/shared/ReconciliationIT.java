@@ -86,7 +86,7 @@ final class ReconciliationIT {
                                 + row.get("ServiceID").asText())
                         .containsExactlyInAnyOrder("c1 sworn-1", "c1 sworn-2", "c2 sworn-1", "c2 sworn-2"));
         System.out.printf(
-                "restart of all nodes: registrations were in the catalog %d ms after " + "the agents were ready%n",
+                "restart of all nodes: registrations were in the catalog %d ms after the agents were ready%n",
                 restoreMillis);
         for (Node node : cluster.clients()) {
             node.put("/v1/agent/service/deregister/sworn-1", "");

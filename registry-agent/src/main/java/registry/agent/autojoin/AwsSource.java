@@ -20,9 +20,9 @@ import registry.common.net.PercentEncoding;
  * environment or the instance role, in that order. They are not cached, so each lookup uses the role's current ones.
  */
 final class AwsSource implements AddressSource {
-    private static final String QUERY = "Action=DescribeInstances&Version=2016-11-15&MaxResults=1000"
-            + "&Filter.1.Name=%s&Filter.1.Value.1=%s"
-            + "&Filter.2.Name=instance-state-name&Filter.2.Value.1=running";
+    private static final String QUERY =
+            "Action=DescribeInstances&Version=2016-11-15&MaxResults=1000&Filter.1.Name=%s&Filter.1.Value.1=%s"
+                    + "&Filter.2.Name=instance-state-name&Filter.2.Value.1=running";
 
     private final Optional<String> configuredRegion;
     private final Optional<URI> configuredEndpoint;

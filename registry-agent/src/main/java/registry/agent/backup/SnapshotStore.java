@@ -151,8 +151,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         try {
             runCommand(file);
         } catch (CommandException e) {
-            // Keep one file per interval, or the retries would push older snapshots out of
-            // retention.
+            // Keep one file per interval, or the retries would push older snapshots out of retention.
             if (newest.filter(now.minus(config.interval())::isBefore).isPresent()) {
                 Files.deleteIfExists(file);
             }

@@ -40,8 +40,7 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
     private static final List<String> CODE_NAMES =
             List.of(("OK Canceled Unknown InvalidArgument DeadlineExceeded NotFound AlreadyExists"
                             + " PermissionDenied ResourceExhausted FailedPrecondition Aborted"
-                            + " OutOfRange Unimplemented Internal Unavailable DataLoss"
-                            + " Unauthenticated")
+                            + " OutOfRange Unimplemented Internal Unavailable DataLoss Unauthenticated")
                     .split(" "));
 
     @Override

@@ -23,8 +23,7 @@ record UdpCheck(String udp) implements Check {
             var target = new InetSocketAddress(TcpDialer.resolve("udp", to.host(), context.timeout())[0], to.port());
             socket.connect(target);
             socket.setSoTimeout(Math.clamp((deadline - System.nanoTime()) / 1_000_000, 1, Integer.MAX_VALUE));
-            // The payload is one byte long, because an empty datagram would not be sent on this
-            // connected socket.
+            // The payload is one byte long, because an empty datagram would not be sent on this connected socket.
             socket.send(new DatagramPacket(new byte[1], 1));
             socket.receive(new DatagramPacket(new byte[1], 1));
             return success;

@@ -101,7 +101,7 @@ record AddressTemplate(String key, HostDefaults host) {
             if (text != null) {
                 throw templateError(
                         String.join(" ", step),
-                        "the previous function returns a string, so it must be the last " + "function in the pipeline");
+                        "the previous function returns a string, so it must be the last function in the pipeline");
             }
             if (addresses == null) {
                 addresses = source(step);
@@ -164,7 +164,7 @@ record AddressTemplate(String key, HostDefaults host) {
             case "range", "with" ->
                 throw templateError(
                         step.getFirst(),
-                        "not supported; to list several addresses, end the pipeline with " + "join \"address\" \" \"");
+                        "not supported; to list several addresses, end the pipeline with join \"address\" \" \"");
             default -> throw unknown(step.getFirst());
         };
     }

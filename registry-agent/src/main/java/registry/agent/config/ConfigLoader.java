@@ -307,8 +307,7 @@ public final class ConfigLoader {
                 .add("HTTPS has no certificate and rejects all clients. Create a "
                         + "certificate with \"registry tls cert create -client\" and "
                         + "set cert_file and key_file (auto_encrypt does not issue "
-                        + "HTTPS certificates). To use plain HTTP instead, set "
-                        + "ports.https to -1 and use ports.http");
+                        + "HTTPS certificates). To use plain HTTP instead, set ports.https to -1 and use ports.http");
     }
 
     private void readAll() {

@@ -21,13 +21,11 @@ public final class ServiceDefinitionParser {
         body.limit("Tags", DefinitionValidator.MAX_TAGS, DefinitionValidator.TOO_MANY_TAGS);
         body.limit("Checks", DefinitionValidator.MAX_CHECKS, DefinitionValidator.TOO_MANY_CHECKS);
         CheckDefinition check = body.optional("Check", CheckDefinition.class);
-        // If the request has a Weights object, a weight that is missing from it is 0 rather than
-        // the default.
+        // If the request has a Weights object, a weight that is missing from it is 0 rather than the default.
         Weights weights = body.optional("Weights", Weights.class);
         ServiceDefinition service = body.record(ServiceDefinition.class);
-        // Some clients for Consul 1.6 and earlier send these extra fields, so ignore them. The
-        // fields "Service" and "Datacenter" also appear when a client reuses the output of
-        // /v1/agent/services to register a service.
+        // Some clients for Consul 1.6 and earlier send these extra fields, so ignore them. The fields "Service" and
+        // "Datacenter" also appear when a client reuses the output of /v1/agent/services to register a service.
         body.ignore("ServiceWeights", "Service", "Datacenter");
         var checks = new ArrayList<>(service.checks());
         if (check != null && !check.equals(NO_CHECK)) {

@@ -127,8 +127,7 @@ public final class ConsulMigration {
         }
         log.info("found Consul data in data_dir, starting import: path={}", dataDir);
         if (ConsulState.isAt(dataDir)) {
-            // Restrict access to the directory, because Consul's snapshots contain ACL tokens and
-            // are world-readable.
+            // Restrict access to the directory, because Consul's snapshots contain ACL tokens and are world-readable.
             PrivateFiles.createDirectory(dataDir.resolve("raft"));
             if (server != null && config.server().bootstrapExpect() == 1 && awaitSoleLeadership(config, server)) {
                 importState(config, server);
@@ -136,8 +135,7 @@ public final class ConsulMigration {
                 logManualImportSteps(server != null);
             }
         }
-        // Store the registrations last. After a failed import, Consul may run again and remove
-        // some.
+        // Store the registrations last. After a failed import, Consul may run again and remove some.
         Registrations found = registrations(
                 ConsulAgentStateReader.read(dataDir, Instant.now()),
                 config.checks().enableScripts());
@@ -214,8 +212,7 @@ public final class ConsulMigration {
                 log.warn(
                         "importing state from one of several Consul servers; another server may "
                                 + "have newer writes. To compare the servers, run "
-                                + "\"registry snapshot inspect DATA_DIR\" on each server: "
-                                + "server_count={}",
+                                + "\"registry snapshot inspect DATA_DIR\" on each server: server_count={}",
                         servers.size());
             }
             imported = state.convert(config.node().datacenter());

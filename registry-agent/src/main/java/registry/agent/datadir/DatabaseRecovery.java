@@ -78,12 +78,11 @@ public final class DatabaseRecovery {
         this.clusterId = RaftStorage.clusterId(backups);
         if (config.node().server() && isOnlyServer()) {
             throw new IOException(("the database is damaged: %s. It cannot be recovered automatically "
-                            + "because this is the only server of its cluster; nothing was changed. "
-                            + "%s")
+                            + "because this is the only server of its cluster; nothing was changed. %s")
                     .formatted(damage.getMessage(), recoveryInstructions()));
         }
         log.error(
-                "the database is damaged and will be replaced once a leader is " + "reachable: reason=\"{}\"",
+                "the database is damaged and will be replaced once a leader is reachable: reason=\"{}\"",
                 damage.getMessage());
     }
 
@@ -154,8 +153,7 @@ public final class DatabaseRecovery {
                 localStore.nodeId(id);
                 localStore.markResultsLost();
                 if (config.node().server()) {
-                    // Store the cluster ID with an empty peer list, so that the server waits for
-                    // the leader to add it.
+                    // Store the cluster ID with an empty peer list, so that the server waits for the leader to add it.
                     new RaftStorage(store, stagingDir, id).bind(clusterId.orElse(""), List.of());
                 }
                 store.syncTo(store.mark());

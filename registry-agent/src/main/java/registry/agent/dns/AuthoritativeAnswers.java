@@ -225,8 +225,7 @@ record AuthoritativeAnswers(
         RecordTarget firstHost = null;
         boolean hasIp = false;
         for (int i = 0; i < chosen.length; i++) {
-            // Shuffle lazily (Fisher-Yates), so that only as many instances are drawn as are
-            // needed.
+            // Shuffle lazily (Fisher-Yates), so that only as many instances are drawn as are needed.
             int drawn = shuffle ? i + random.nextInt(chosen.length - i) : i;
             DnsInstance instance = chosen[drawn].forName(lookup.name());
             chosen[drawn] = chosen[i];

@@ -273,8 +273,7 @@ public final class DnsServer implements AutoCloseable {
         try {
             return nonBlockingHandler.answer(packet, true, client);
         } catch (WouldBlockException e) {
-            // Run the blocking handler after releasing the permit, so that other queries can
-            // proceed.
+            // Run the blocking handler after releasing the permit, so that other queries can proceed.
         } finally {
             cpuPermits.release();
         }

@@ -159,7 +159,7 @@ final class Recursors {
                 return answer;
             }
             log.debug(
-                    "recursor returned an error or a response that does not match the query: " + "address={} rcode={}",
+                    "recursor returned an error or a response that does not match the query: address={} rcode={}",
                     address,
                     Rcode.string(rcode));
         } catch (IOException | RuntimeException e) {

@@ -105,8 +105,7 @@ final class Dispatcher {
             log.warn("request failed: path={} error={}", route.path(), e.toString());
             response = ApiResponse.text(500, "Internal error: " + DurableFiles.explain(e));
         } catch (RuntimeException | Error e) {
-            // Also catch Error, such as a failure to create a thread. Otherwise the client would
-            // never get a response.
+            // Also catch Error, such as a failure to create a thread. Otherwise the client would never get a response.
             log.error("request failed: method={} path={}", route.method(), route.path(), e);
             response = ApiResponse.text(500, "Internal error, see the agent's log");
         }

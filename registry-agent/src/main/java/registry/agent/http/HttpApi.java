@@ -215,8 +215,7 @@ public final class HttpApi implements AutoCloseable {
         }
         response.getHeaders().put(HttpHeader.CONTENT_TYPE, ApiResponse.TEXT);
         response.getHeaders().put("X-Content-Type-Options", "nosniff");
-        // Jetty closes the connection after most of these errors, so tell the client not to reuse
-        // it.
+        // Jetty closes the connection after most of these errors, so tell the client not to reuse it.
         response.getHeaders().put(HttpHeader.CONNECTION, "close");
 
         Content.Sink.write(response, true, HttpStatus.getMessage(status), callback);

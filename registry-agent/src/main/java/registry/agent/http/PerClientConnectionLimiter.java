@@ -164,8 +164,7 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
      */
     private boolean addRequest(Request request, InetAddress client) {
         Request.addCompletionListener(request, failure -> release(client));
-        // The count also includes the HTTP/2 connection that carries the requests, so add one to
-        // the limit.
+        // The count also includes the HTTP/2 connection that carries the requests, so add one to the limit.
         return counts.merge(client, 1, Integer::sum) > limit + 1 && limit > 0;
     }
 

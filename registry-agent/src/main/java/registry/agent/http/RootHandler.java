@@ -39,9 +39,8 @@ final class RootHandler extends Handler.Abstract {
     private static void logAccess(Request request, Routed routed) {
         if (log.isDebugEnabled()) {
             String query = routed.request().query().without("token").encoded();
-            // For ACL endpoints, log the route's path instead of the request path, because legacy
-            // clients put the token secret in the request path. A cloud auto-join entry may contain
-            // a secret too.
+            // For ACL endpoints, log the route's path instead of the request path, because legacy clients put the token
+            // secret in the request path. A cloud auto-join entry may contain a secret too.
             boolean mayHaveSecret = routed.request().path().matches("(?s)/v1/(acl/|agent/join/.*=).*");
             Request.addCompletionListener(
                     request,

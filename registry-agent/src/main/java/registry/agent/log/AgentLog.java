@@ -55,8 +55,7 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
             "com.alipay.sofa.jraft.rpc.impl.AbstractClientService",
             "com.alipay.sofa.jraft.core.Replicator",
             "com.alipay.sofa.jraft.core.ReplicatorGroupImpl",
-            // The transport's warnings are redundant, because the failure detector logs
-            // unreachable members.
+            // The transport's warnings are redundant, because the failure detector logs unreachable members.
             "registry.agent.gossip.transport.GossipTcp");
 
     /** The formats of the JRaft messages that {@link FailoverFilter} drops. */
@@ -202,9 +201,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         }
         // The signer's debug output contains the session token.
         context.getLogger(AWS_SDK).setLevel(Level.OFF);
-        // Derive Jetty's level from the configured level, even if a log stream requests a more
-        // verbose one. Otherwise sending a line to the stream would make Jetty log another line, in
-        // an endless loop.
+        // Derive Jetty's level from the configured level, even if a log stream requests a more verbose one. Otherwise
+        // sending a line to the stream would make Jetty log another line, in an endless loop.
         context.getLogger(JETTY).setLevel(threshold(JETTY, configured));
     }
 
@@ -216,12 +214,10 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
         if (logger.startsWith(AGENT_LOGGER)) {
             return selected;
         }
-        // Only errors from these libraries are logged by default. Jetty logs a warning for each
-        // malformed request, so any client could fill the log. JRaft and JGroups are similarly
-        // noisy about lost connections and elections.
+        // Only errors from these libraries are logged by default. Jetty logs a warning for each malformed request, so
+        // any client could fill the log. JRaft and JGroups are similarly noisy about lost connections and elections.
         if (logger.startsWith(JETTY)) {
-            // Never enable Jetty's debug output, because it contains requests and their ACL
-            // tokens.
+            // Never enable Jetty's debug output, because it contains requests and their ACL tokens.
             return selected == Level.TRACE ? Level.INFO : Level.ERROR;
         }
         if (logger.startsWith(RAFT) || logger.startsWith(GOSSIP)) {

@@ -120,8 +120,7 @@ public final class MigrationCheck {
                     : "Only a running cluster resolves " + String.join(" and ", addresses);
             warnings.add(cause
                     + ", and Consul's list of members is not imported. This agent stays "
-                    + "alone unless another agent joins it. List the servers' addresses "
-                    + "in retry_join");
+                    + "alone unless another agent joins it. List the servers' addresses in retry_join");
         }
     }
 
@@ -154,8 +153,7 @@ public final class MigrationCheck {
     private void checkFederation(AgentConfig config) {
         boolean joinsWan = config.wan().joinsOthers();
         String oneWayRule = "WAN join is one-way, so this server reaches only the datacenters in its own "
-                + "retry_join_wan. List the servers of every other datacenter that "
-                + "\"consul members -wan\" shows";
+                + "retry_join_wan. List the servers of every other datacenter that \"consul members -wan\" shows";
         if (joinsWan) {
             warnings.add("A " + oneWayRule);
         } else {

@@ -44,8 +44,7 @@ record SettingsCheck(AgentConfig config, JsonNode settings, Collection<String> w
         }
         if (config.node().server() && exceeds("/performance/leave_drain_time", Duration.ofSeconds(5))) {
             warnings.add("performance.leave_drain_time has no effect, so this server leaves without a "
-                    + "drain period. Move its HTTP and DNS clients to another agent "
-                    + "before it leaves");
+                    + "drain period. Move its HTTP and DNS clients to another agent before it leaves");
         }
     }
 
@@ -62,8 +61,7 @@ record SettingsCheck(AgentConfig config, JsonNode settings, Collection<String> w
         if (!settings.path("disable_host_node_id").asBoolean(true)
                 && config.node().id().isEmpty()) {
             warnings.add("disable_host_node_id = false has no effect, so this host gets a new random "
-                    + "node ID whenever its data directory is empty. If the ID must not "
-                    + "change, set node_id");
+                    + "node ID whenever its data directory is empty. If the ID must not change, set node_id");
         }
         // Checks that are registered through the API are affected too, so warn without a check.
         if (settings.path("enable_agent_tls_for_checks").asBoolean()) {
@@ -82,8 +80,7 @@ record SettingsCheck(AgentConfig config, JsonNode settings, Collection<String> w
         }
         if (!settings.path("acl_enforce_version_8").asBoolean(true)) {
             warnings.add("acl_enforce_version_8 = false has no effect, so tokens without node, agent "
-                    + "and session rules can be denied or get empty results. Add these "
-                    + "rules to their policies");
+                    + "and session rules can be denied or get empty results. Add these rules to their policies");
         }
         boolean consulReplicatesTokens = settings.at("/acl/enable_token_replication")
                 .asBoolean(settings.path("enable_acl_replication").asBoolean()
@@ -91,8 +88,7 @@ record SettingsCheck(AgentConfig config, JsonNode settings, Collection<String> w
         if (!config.wan().primary().isEmpty() && !consulReplicatesTokens) {
             warnings.add("This secondary datacenter stores all global tokens after the switch, even "
                     + "without acl.enable_token_replication. Grant acl = \"write\" to "
-                    + "acl.tokens.replication, or nothing is replicated and the primary's "
-                    + "tokens are rejected here");
+                    + "acl.tokens.replication, or nothing is replicated and the primary's tokens are rejected here");
         }
     }
 
@@ -101,8 +97,7 @@ record SettingsCheck(AgentConfig config, JsonNode settings, Collection<String> w
             int port = settings.path("ports").path(key).asInt();
             if (port > 0 && connectsTo(check, port)) {
                 warnings.add(("Check \"%s\" connects to port %d (ports.%s), which registry does not open. "
-                                + "If its target is an agent, remove the check, because it "
-                                + "would keep %s out of DNS")
+                                + "If its target is an agent, remove the check, because it would keep %s out of DNS")
                         .formatted(check.id(), port, key, affectedServices(check)));
             }
         }

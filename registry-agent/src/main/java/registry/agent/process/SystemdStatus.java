@@ -81,8 +81,7 @@ public final class SystemdStatus implements AutoCloseable {
 
     private Duration report(long nowNanos) {
         long watchdog = systemd.watchdog().toNanos();
-        // Ping well before the watchdog timeout, so that a slightly late ping still arrives in
-        // time.
+        // Ping well before the watchdog timeout, so that a slightly late ping still arrives in time.
         long pingIntervalNanos = watchdog / 3;
         systemd.status(text.get());
         if (ready && watchdog > 0 && nowNanos - lastPingNanos >= pingIntervalNanos && isAlive(pingIntervalNanos)) {
@@ -103,7 +102,7 @@ public final class SystemdStatus implements AutoCloseable {
             return true;
         }
         log.warn(
-                "skipping systemd watchdog ping because the local HTTP API is not " + "responding: address={}",
+                "skipping systemd watchdog ping because the local HTTP API is not responding: address={}",
                 client.agent());
         return false;
     }

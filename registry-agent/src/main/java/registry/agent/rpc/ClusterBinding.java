@@ -189,8 +189,7 @@ public final class ClusterBinding implements AutoCloseable {
                         : ("this agent belongs to cluster %s, but no server of that cluster "
                                         + "responds. These servers do respond: %s. "
                                         + "To move this agent to another cluster, "
-                                        + "set retry_join to that cluster's servers, and "
-                                        + "restart the agent")
+                                        + "set retry_join to that cluster's servers, and restart the agent")
                                 .formatted(selected.get(), others));
     }
 

@@ -69,8 +69,7 @@ public record DatacenterFailoverClient(ServerClient serverClient) implements Ser
         if (query.minIndex() > 0
                 && AnyDatacenter.code(query.minIndex()) == selection.target().code()) {
             var reads = new ArrayList<Callable<ApiResponse>>(selection.elsewhere());
-            // Wait with the probe. It has the same index as a catalog query, which a failing
-            // check would not wake.
+            // Wait with the probe. It has the same index as a catalog query, which a failing check would not wake.
             ServerRequest next = probe.waiting(AnyDatacenter.raftIndex(query.minIndex()), query.maxWait());
             ServerClient selectedServers = selection.target().servers();
             reads.add(() -> selectedServers.call(next));

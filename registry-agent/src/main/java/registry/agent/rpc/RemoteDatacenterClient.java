@@ -119,8 +119,7 @@ final class RemoteDatacenterClient extends RpcClient {
                 log.warn(
                         "some servers of a remote datacenter have not been "
                                 + "discovered; list all servers of that datacenter in "
-                                + "retry_join_wan so that requests can fail over: "
-                                + "discovered={} total={} datacenter={}",
+                                + "retry_join_wan so that requests can fail over: discovered={} total={} datacenter={}",
                         servers().size(),
                         peers().size(),
                         datacenter);

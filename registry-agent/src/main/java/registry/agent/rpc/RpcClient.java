@@ -297,9 +297,8 @@ public class RpcClient extends RetryingServerClient {
                         server.unresponsive = true;
                         log.warn("server is not responding, preferring other servers: server={}", server.address);
                     }
-                    // Abort this server's pending requests that are safe to retry, so that they
-                    // move to another server. Skip this if no server is responsive, because the
-                    // retries would only add load.
+                    // Abort this server's pending requests that are safe to retry, so that they move to another server.
+                    // Skip this if no server is responsive, because the retries would only add load.
                     if (candidates.values().stream().anyMatch(Candidate::isResponsive)) {
                         server.remote.abandon();
                     }

@@ -84,10 +84,8 @@ public final class AgentTokens {
                 loaded.put(type, secret);
                 if (!config.secrets().getOrDefault(type, "").isEmpty()) {
                     log.warn(
-                            "token set through the HTTP API overrides the token "
-                                    + "in the configuration; to remove the "
-                                    + "override, set an empty "
-                                    + "token through the API: type={}",
+                            "token set through the HTTP API overrides the token in the configuration; to remove the "
+                                    + "override, set an empty token through the API: type={}",
                             type);
                 }
             });

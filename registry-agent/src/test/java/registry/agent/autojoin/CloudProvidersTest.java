@@ -123,8 +123,7 @@ class CloudProvidersTest {
     @ParameterizedTest
     @CsvSource({"AWS", "GCE"})
     void neverReachesMetadataServiceThroughProxy(String entry) {
-        // A loopback address would bypass any proxy. TCP to a multicast address fails without a
-        // packet.
+        // A loopback address would bypass any proxy. TCP to a multicast address fails without a packet.
         environment.put("AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://224.0.0.1");
         environment.put("GCE_METADATA_HOST", "224.0.0.1");
         environment.put("HTTP_PROXY", cloud.address());

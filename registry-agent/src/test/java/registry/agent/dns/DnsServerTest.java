@@ -169,8 +169,7 @@ class DnsServerTest {
         assertThat(addresses).contains(InetAddress.ofLiteral("127.0.0.1"));
         for (InetAddress address : addresses) {
             try (var client = new DatagramSocket()) {
-                // A connected socket receives datagrams only from the address that it is connected
-                // to.
+                // A connected socket receives datagrams only from the address that it is connected to.
                 client.connect(new InetSocketAddress(address, port));
                 client.setSoTimeout(30_000);
                 client.send(new DatagramPacket(question, question.length));
@@ -318,8 +317,7 @@ class DnsServerTest {
         StubCatalog unavailable = catalog();
         unavailable.down();
         int port = start(
-                (", \"recursors\": [\"127.0.0.1:%d\"]," + " \"dns_config\": {\"recursor_timeout\": \"30s\"}")
-                        .formatted(other),
+                ", \"recursors\": [\"127.0.0.1:%d\"], \"dns_config\": {\"recursor_timeout\": \"30s\"}".formatted(other),
                 unavailable);
 
         assertThat(answers(query(port, false, "2.0.0.10.in-addr.arpa.", Type.PTR)))

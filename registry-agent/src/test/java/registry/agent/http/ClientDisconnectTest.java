@@ -130,8 +130,7 @@ class ClientDisconnectTest {
             String next = "PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\n" + body;
             wire.send(requestText("GET", BLOCKING_QUERY + "7") + next.substring(0, 10));
             awaitBlockedQueries(1);
-            // Send one byte at a time, so that DisconnectWatch has to read from the socket many
-            // times.
+            // Send one byte at a time, so that DisconnectWatch has to read from the socket many times.
             for (int at = 10; at < 60; at++) {
                 wire.send(next.substring(at, at + 1));
             }

@@ -290,8 +290,7 @@ class HttpsTest {
     @Test
     void closesConnectionAfterHandshakeTimeout() throws Exception {
         start("server", ", \"limits\": {\"https_handshake_timeout\": \"2s\"}");
-        // Retry the first connection, because even a valid handshake can exceed the 2-second
-        // timeout on a busy host.
+        // Retry the first connection, because even a valid handshake can exceed the 2-second timeout on a busy host.
         try (Wire established = await().ignoreExceptions().until(this::establishConnection, Objects::nonNull);
                 var silent = new Wire(api.http.securePort())) {
             assertThat(silent.isClosed()).isTrue();

@@ -535,8 +535,7 @@ class RoutePermissionsTest {
         String limited = token(rule("service:web:write"));
         String reader = token(rule("service:web:write") + rule("service:hidden:read") + rule("node:far:read"));
         sendAsRoot("PUT", "/v1/agent/check/pass/own", "");
-        // Register the service with the management token. Alias checks on this service must not
-        // inherit that token.
+        // Register the service with the management token. Alias checks on this service must not inherit that token.
         sendAsRoot("PUT", "/v1/agent/service/register", "{\"Name\": \"web\"}");
         sendAsRoot("PUT", "/v1/catalog/register", """
                 {"Node": "far", "Address": "x", "Service": {"Service": "hidden"},
@@ -555,8 +554,7 @@ class RoutePermissionsTest {
         send(limited, "PUT", "/v1/agent/service/register", """
                 {"ID": "web2", "Name": "web", "Check": {"CheckID": "limited-node", "AliasNode": "n1"}}
                 """);
-        // Register the target service last, so that the alias checks that refer to it are created
-        // before it exists.
+        // Register the target service last, so that the alias checks that refer to it are created before it exists.
         sendAsRoot("PUT", "/v1/agent/service/register", "{\"Name\": \"hidden\", \"Check\": {\"TTL\": \"1h\"}}");
         sendAsRoot("PUT", "/v1/agent/check/warn/service:hidden?note=password", "");
 
@@ -624,11 +622,9 @@ class RoutePermissionsTest {
         assertThat(send("unknown", "GET", self, "").status()).isEqualTo(500);
         int before = servers.resolutionCount.get();
         servers.cut(false);
-        // After the outage, the agent resolves the token again, because the default policy may have
-        // changed.
+        // After the outage, the agent resolves the token again, because the default policy may have changed.
         awaitWakeUp().until(() -> servers.resolutionCount.get() > before);
-        // Change the token's policy. The agent sees this change only if its blocking query for the
-        // token has resumed.
+        // Change the token's policy. The agent sees this change only if its blocking query for the token has resumed.
         String policy =
                 sendAsRoot("GET", "/v1/acl/policy/name/observer", "").path("ID").asText();
         sendAsRoot("PUT", "/v1/acl/policy/" + policy, "{\"Name\":\"observer\",\"Rules\":\"\"}");
@@ -644,8 +640,7 @@ class RoutePermissionsTest {
             log.request("GET", "/v1/agent/monitor", null, "X-Consul-Token: " + secret);
             await().until(() -> !api.taps.isEmpty());
             api.taps.getFirst().accept("seen");
-            // Read the line before deleting the token, because the agent checks the permission when
-            // it sends a line.
+            // Read the line before deleting the token, because the agent checks the permission when it sends a line.
             log.readHeaders();
             assertThat(new String(log.chunk(), UTF_8)).isEqualTo("seen");
             sendAsRoot("DELETE", "/v1/acl/token/" + token.path("AccessorID").asText(), "");

@@ -214,8 +214,7 @@ class WanDirectoryTest {
         assertThat(client.in("dc2").write(CatalogEndpoint.DEREGISTER, "").found())
                 .isTrue();
         assertThat(local.writes).isEmpty();
-        // The write keeps the client's request ID, so it is deduplicated regardless of which
-        // server forwards it.
+        // The write keeps the client's request ID, so it is deduplicated regardless of which server forwards it.
         assertThat(remote.writes).singleElement().extracting(RequestId::number).isEqualTo(1L);
         assertThatThrownBy(() -> read(client.in("dc3"))).hasMessage("No path to datacenter");
 

@@ -126,8 +126,7 @@ class WatchLoopTest {
         assertThat(next()).isEqualTo("3 {\"db\":[]}");
     }
 
-    // Without a wait parameter, the agent would block for its default_query_time, which can exceed
-    // the request timeout.
+    // Without a wait parameter, the agent would block for its default_query_time, which can exceed the request timeout.
     @Test
     void sendsExplicitWaitTimeWithBlockingQuery() {
         run("{\"type\": \"services\"}");
@@ -152,8 +151,7 @@ class WatchLoopTest {
                         "/v1/event/list?name=deploy&wait=300s&index=18446744073709551613",
                         "/v1/event/list?name=deploy&wait=300s&index=18446744073709551614");
         stopWatch();
-        // An agent loses its events when it restarts. Other members may then send it some of the
-        // same events again.
+        // An agent loses its events when it restarts. Other members may then send it some of the same events again.
         agent.set(1, 200, "[]");
         run(watch);
         await().until(() -> agent.requests().size() == 5);

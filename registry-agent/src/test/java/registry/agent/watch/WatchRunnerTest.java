@@ -325,8 +325,7 @@ class WatchRunnerTest {
         }
     }
 
-    // A command such as "service haproxy reload" leaves a background process that keeps the output
-    // pipe open.
+    // A command such as "service haproxy reload" leaves a background process that keeps the output pipe open.
     @Test
     void backgroundProcessDoesNotBlockWatch() throws Exception {
         var output = new ArrayList<String>();

@@ -166,7 +166,7 @@ public final class AclCommands {
         List<String> args = flags.arguments();
         if (args.isEmpty() || args.size() > 2) {
             throw CommandException.usageError(
-                    "Expected RESOURCE:ACCESS and an optional resource name. Example: " + "service:write web");
+                    "Expected RESOURCE:ACCESS and an optional resource name. Example: service:write web");
         }
         Permission permission = parsePermission(args.getFirst(), args.size() == 2 ? args.get(1) : "");
         boolean hasTokenId = flags.isGiven("id") || flags.isGiven("accessor-id");

@@ -214,12 +214,10 @@ public final class KvCommands {
             importEntries(flags, terminal, agent, () -> Terminal.open(argument));
             return;
         }
-        // Copy a stream to a file, because the import reads the data twice and the data may not fit
-        // in memory.
+        // Copy a stream to a file, because the import reads the data twice and the data may not fit in memory.
         Path copy = Files.createTempFile("registry-import-", ".json");
         try {
-            // Do not use Files.copy, which would recreate the file without its owner-only
-            // permissions.
+            // Do not use Files.copy, which would recreate the file without its owner-only permissions.
             try (InputStream in = isStdin ? terminal.in() : Terminal.open(argument);
                     OutputStream out = Files.newOutputStream(copy)) {
                 in.transferTo(out);

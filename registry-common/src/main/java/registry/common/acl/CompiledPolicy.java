@@ -218,9 +218,8 @@ public final class CompiledPolicy {
         private Rule longestPrefixRule(String name) {
             Rule candidate = prefixes.floorEntry(name).getValue();
             while (!name.startsWith(candidate.name())) {
-                // The candidate does not match. Any prefix that matches the name is also a prefix
-                // of the candidate, so continue the search from the common prefix of the name and
-                // the candidate.
+                // The candidate does not match. Any prefix that matches the name is also a prefix of the candidate, so
+                // continue the search from the common prefix of the name and the candidate.
                 candidate = prefixes.floorEntry(Strings.commonPrefix(name, candidate.name()))
                         .getValue();
             }

@@ -165,9 +165,8 @@ public final class RegistryClient implements AutoCloseable {
             throws IOException, InterruptedException {
         var request = new Request(method, pathAndQuery, body);
         long deadline = System.nanoTime() + timeout.toNanos();
-        // Retry only GET requests that have no body and no sink. When a connection fails, the agent
-        // may already have applied a write, or the sink may already have received part of the
-        // response.
+        // Retry only GET requests that have no body and no sink. When a connection fails, the agent may already have
+        // applied a write, or the sink may already have received part of the response.
         boolean isRetryable = method.equals("GET") && body.length == 0 && sink == null;
         try {
             Socket pooled = takeIdleConnection(isRetryable ? IDLE_TIMEOUT_NANOS : NO_RETRY_IDLE_TIMEOUT_NANOS);
@@ -239,8 +238,7 @@ public final class RegistryClient implements AutoCloseable {
     }
 
     private @Nullable Socket takeIdleConnection(long maxIdleNanos) throws IOException {
-        // Close the oldest connection if it has expired. This gradually shrinks the pool after a
-        // burst of requests.
+        // Close the oldest connection if it has expired. This gradually shrinks the pool after a burst of requests.
         IdleConnection first = idle.peekFirst();
         if (first != null && System.nanoTime() - first.since >= IDLE_TIMEOUT_NANOS && idle.remove(first)) {
             first.connection.close();

@@ -109,8 +109,7 @@ public final class Handshake {
                         case UNKNOWN_KEY ->
                             "No installed keys could decrypt the message: this node and the "
                                     + "peer have no gossip key in common; check encrypt on both "
-                                    + "nodes, or add the missing key with \"registry keyring "
-                                    + "-install=KEY\"";
+                                    + "nodes, or add the missing key with \"registry keyring -install=KEY\"";
                         case ENCRYPTION_DISABLED -> "this node has a gossip key (encrypt), but the peer has none";
                         default -> "unexpected handshake reply; check the port number of the address";
                     });

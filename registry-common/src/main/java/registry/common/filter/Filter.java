@@ -71,9 +71,8 @@ public final class Filter {
         if (text.isEmpty()) {
             return row -> true;
         }
-        // A compiled filter can take a thousand times as much memory as its text, and thousands of
-        // blocking queries may be waiting. A weak reference lets the garbage collector drop the
-        // compiled filter between evaluations.
+        // A compiled filter can take a thousand times as much memory as its text, and thousands of blocking queries may
+        // be waiting. A weak reference lets the garbage collector drop the compiled filter between evaluations.
         var filter = new Filter();
         var compiled = new AtomicReference<>(new WeakReference<>(filter.compile(text, type)));
         return filter.timed(row -> {

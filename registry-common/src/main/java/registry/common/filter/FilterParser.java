@@ -33,11 +33,9 @@ final class FilterParser {
     }
 
     /** The token syntax: a name, a number, a raw string in backticks, a quoted string with escapes, or a symbol. */
-    private static final Pattern TOKEN = Pattern.compile("(?<name>[a-zA-Z][a-zA-Z0-9_]*)"
-            + "|(?<number>-?(?:0|[1-9][0-9]*)(?:\\.[0-9]+)?(?=\\z|[) \\t\\r\\n]))"
-            + "|`(?<raw>[^`]*)`"
-            + "|\"(?<text>(?:[^\"\\\\]++|\\\\[ntr\"\\\\])*+)\""
-            + "|==|!=|[().\\[\\]]");
+    private static final Pattern TOKEN = Pattern.compile(
+            "(?<name>[a-zA-Z][a-zA-Z0-9_]*)|(?<number>-?(?:0|[1-9][0-9]*)(?:\\.[0-9]+)?(?=\\z|[) \\t\\r\\n]))"
+                    + "|`(?<raw>[^`]*)`|\"(?<text>(?:[^\"\\\\]++|\\\\[ntr\"\\\\])*+)\"|==|!=|[().\\[\\]]");
 
     private static final Pattern WHITESPACE = Pattern.compile("[ \\t\\r\\n]*");
 

@@ -46,8 +46,7 @@ public final class ExpensiveWork {
     public static <T> T run(String agent, String client, Supplier<T> read) {
         try (var _ = BY_CLIENT.acquire(client, 1);
                 var _ = BY_AGENT.acquire(agent, 1)) {
-            // The wait is deliberately uninterruptible, because the permits must be held until the
-            // read has finished.
+            // The wait is deliberately uninterruptible, because the permits must be held until the read has finished.
             return CompletableFuture.supplyAsync(read, THREADS).join();
         } catch (CompletionException e) {
             throw e.getCause() instanceof RuntimeException cause ? cause : e;

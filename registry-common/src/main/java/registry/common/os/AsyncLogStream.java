@@ -113,8 +113,7 @@ public final class AsyncLogStream extends OutputStream {
             dropped.incrementAndGet();
             return;
         }
-        // Report dropped writes only when the queue is empty, so that the report itself is not
-        // dropped.
+        // Report dropped writes only when the queue is empty, so that the report itself is not dropped.
         if (dropped.get() > 0 && writer.getQueue().isEmpty()) {
             onDropped.accept(dropped.getAndSet(0));
         }

@@ -219,9 +219,7 @@ public final class ClientTls {
 
     private String unknownAuthority() {
         return files.ca() == null
-                ? "x509: certificate signed by unknown authority: specify the agent's CA "
-                        + "certificate with "
-                        + options.ca
+                ? "x509: certificate signed by unknown authority: specify the agent's CA certificate with " + options.ca
                 : "x509: certificate signed by unknown authority: the issuer is not a CA in " + files.ca();
     }
 }

@@ -10,8 +10,7 @@ import registry.common.net.IpAddresses;
  * configuration files and socket commands.
  */
 public record Endpoint(InetAddress address, int port) {
-    // Leading zeros in an IPv4 address are rejected, because some parsers read "010" as 8 and
-    // others as 10.
+    // Leading zeros in an IPv4 address are rejected, because some parsers read "010" as 8 and others as 10.
     private static final Pattern LITERAL =
             Pattern.compile("(0|[1-9]\\d{0,2})(\\.(0|[1-9]\\d{0,2})){3}|(?=.*:)[0-9a-fA-F:.]{2,45}");
 

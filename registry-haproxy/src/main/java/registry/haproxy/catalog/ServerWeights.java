@@ -118,8 +118,7 @@ public final class ServerWeights {
         for (DesiredServer instance : instances) {
             int subset = instance.subset();
             double exact = share(instance, shares, registered) * factor;
-            // An instance that is down still gets a weight, so that it receives traffic as soon as
-            // it is up again.
+            // An instance that is down still gets a weight, so that it receives traffic as soon as it is up again.
             int weight = round(exact);
             if (isAvailable.test(instance) && exact > 0) {
                 exactTotal[subset] += exact;

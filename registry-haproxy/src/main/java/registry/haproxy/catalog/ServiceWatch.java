@@ -357,8 +357,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         if (added.size() > MAX_LOGGED_SKIPS) {
             int omitted = added.size() - MAX_LOGGED_SKIPS;
             log.warn(
-                    "skipped additional instances; run \"registry-haproxy status\" to list "
-                            + "them: service={} count={}",
+                    "skipped additional instances; run \"registry-haproxy status\" to list them: service={} count={}",
                     service.key(),
                     omitted);
         }
@@ -368,7 +367,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         String reason = Objects.requireNonNullElse(error.getMessage(), error.toString());
         if (cursor.failures() == 0) {
             log.warn(
-                    "service query failed, keeping last known instances: service={} " + "agent={} error=\"{}\"",
+                    "service query failed, keeping last known instances: service={} agent={} error=\"{}\"",
                     service.key(),
                     client.agent(),
                     LogSanitizer.of(reason));

@@ -25,8 +25,7 @@ final class WriterOrder {
 
     private static long eligibleSince(Entry entry, ServiceConfig service) {
         NodeService instance = entry.service();
-        // Consul does not report PassingIndex, so fall back to the index at which the instance was
-        // registered.
+        // Consul does not report PassingIndex, so fall back to the index at which the instance was registered.
         long index = Objects.requireNonNullElse(entry.passingIndex(), instance.createIndex());
         // The response does not show when the instance started to match the configured tags,
         // metadata or filter. Assume the latest possible time: the last change to the service or

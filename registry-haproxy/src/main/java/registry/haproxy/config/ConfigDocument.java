@@ -99,8 +99,7 @@ final class ConfigDocument {
                 }
             }
         } catch (IOException e) {
-            // Ignore the syntax error, which read() reports. Return the closest line that was
-            // found before the error.
+            // Ignore the syntax error, which read() reports. Return the closest line that was found before the error.
         }
         return line;
     }

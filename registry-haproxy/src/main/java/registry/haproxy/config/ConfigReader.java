@@ -130,8 +130,7 @@ public final class ConfigReader {
             boolean isHttp = Stream.of("path", "method", "host", "expect").anyMatch(check::has);
             check.putIfAbsent("type", TextNode.valueOf(isHttp ? "http" : "tcp"));
             check.putIfAbsent("method", TextNode.valueOf("GET"));
-            // If no path is configured, any response other than a server error shows that the
-            // instance is alive.
+            // If no path is configured, any response other than a server error shows that the instance is alive.
             check.putIfAbsent("expect", TextNode.valueOf(check.has("path") ? "200-399" : "200-499"));
             check.putIfAbsent("path", TextNode.valueOf("/"));
             if (service.get("single_writer").booleanValue()) {
@@ -341,8 +340,7 @@ public final class ConfigReader {
                 document.addError(
                         subsetPath,
                         "expected tags, meta or node_meta. A catch-all subset is not needed, "
-                                + "because instances that match no subset receive the remaining "
-                                + "percentage");
+                                + "because instances that match no subset receive the remaining percentage");
             } else if (split.subList(0, i).stream().anyMatch(earlier -> earlier.includes(subset))) {
                 document.addError(
                         subsetPath,

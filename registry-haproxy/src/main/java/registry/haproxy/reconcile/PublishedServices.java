@@ -336,10 +336,9 @@ public final class PublishedServices implements Runnable {
         baseConfig = baseConfig.withAwaitsServiceList(false);
         tags.clear();
         current.forEach(match -> tags.put(match.service(), services.getOrDefault(match.service(), List.of())));
-        // Ignore an update that only removes services, so that a deregistration does not cause a
-        // reload. The unused backends are removed with the next update that is applied. Do not
-        // ignore the update while some services could not be published, because the removal may
-        // make room for them.
+        // Ignore an update that only removes services, so that a deregistration does not cause a reload. The unused
+        // backends are removed with the next update that is applied. Do not ignore the update while some services could
+        // not be published, because the removal may make room for them.
         if (!listed.containsAll(current)
                 || !effectiveConfig.unpublishedServices().isEmpty()) {
             listed.removeIf(match -> !current.contains(match) && !hasInstances(match));
@@ -351,8 +350,7 @@ public final class PublishedServices implements Runnable {
             int rejectedBefore = rejected.size();
             ControllerConfig next = validatedConfig();
             if (rejected.size() > rejectedBefore || next.services().equals(effectiveConfig.services())) {
-                // A service that cannot be published causes no reload, but it does cause
-                // validations.
+                // A service that cannot be published causes no reload, but it does cause validations.
                 limiter.charge();
             } else {
                 limiter.chargeReload();

@@ -29,9 +29,8 @@ import registry.haproxy.runtime.SlotChange;
  * </ol>
  */
 final class SlotPlanner {
-    // After a slot is taken out of service, it keeps its address for this long, unless another
-    // instance needs the slot. If a flapping instance returns within that time, restoring it takes
-    // one command instead of four.
+    // After a slot is taken out of service, it keeps its address for this long, unless another instance needs the slot.
+    // If a flapping instance returns within that time, restoring it takes one command instead of four.
     private static final long LINGER_SECONDS = 2;
 
     /** The ability of a successor to take requests, from best to worst. */

@@ -114,9 +114,8 @@ public record CheckPolicy(
         if (isProtocolCheck && !section.isHttp()) {
             admission = Admission.AFTER_CHECK;
         } else if (isProtocolCheck || usesTls(service, userOptions)) {
-            // A server that uses TLS also waits for its first check, even if that check only
-            // connects. The check's TLS handshake detects an invalid certificate before client
-            // requests fail on it.
+            // A server that uses TLS also waits for its first check, even if that check only connects. The check's TLS
+            // handshake detects an invalid certificate before client requests fail on it.
             admission = Admission.AFTER_CHECK_UNLESS_ALONE;
         }
         return new CheckPolicy(

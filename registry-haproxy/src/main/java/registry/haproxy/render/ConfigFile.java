@@ -244,9 +244,8 @@ public final class ConfigFile {
     private static Stream<String> messages(String level, String output, Path candidate, List<String> text) {
         return output.lines()
                 .filter(line -> line.startsWith(level))
-                // Skip summary lines such as "Fatal errors found in configuration". Also skip
-                // messages about the server state file, because they do not describe a problem in
-                // the configuration.
+                // Skip summary lines such as "Fatal errors found in configuration". Also skip messages about the server
+                // state file, because they do not describe a problem in the configuration.
                 .filter(line -> !line.matches(".*( found in configuration| server state file ).*"))
                 .map(line -> explain(line, candidate, text));
     }

@@ -118,10 +118,9 @@ public final class ServerStates {
         }
         int state = slot == null ? 0 : slot.operational();
         if (structure.forbidsWarnings()) {
-            // HAProxy logs a warning for any saved state other than running or maintenance, and
-            // zero-warning makes that warning fatal. A server that is down is therefore saved in
-            // the maintenance state. The reconciler later puts it back into service in the same
-            // way as a new server, provided that its agent check is disabled.
+            // HAProxy logs a warning for any saved state other than running or maintenance, and zero-warning makes that
+            // warning fatal. A server that is down is therefore saved in the maintenance state. The reconciler later
+            // puts it back into service in the same way as a new server, provided that its agent check is disabled.
             admin = state == 0 ? Slot.FORCED_MAINTENANCE : 0;
             agent = state == 0 ? Slot.AGENT_CONFIGURED : agent;
             state = RUNNING;
@@ -138,10 +137,9 @@ public final class ServerStates {
             admin,
             weight,
             configuredWeight,
-            // Save the time since the last state change only during a slow start. Otherwise the
-            // file would change every second. The saved value is at least 1 second, because
-            // HAProxy's clock may lag slightly at startup. With 0, the slow start could appear to
-            // begin in the future, and HAProxy would end it.
+            // Save the time since the last state change only during a slow start. Otherwise the file would change every
+            // second. The saved value is at least 1 second, because HAProxy's clock may lag slightly at startup. With
+            // 0, the slow start could appear to begin in the future, and HAProxy would end it.
             slot != null && slot.isWarmingUp() ? Math.max(1, slot.sinceChange()) : 0,
             checkStatus,
             // These two fields are the check result and the health counter. HAProxy derives both

@@ -54,8 +54,7 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
     }
 
     private static void write(UnixSocket connection, String command) throws IOException {
-        // A newline or semicolon would start a second command, so reject it to prevent command
-        // injection.
+        // A newline or semicolon would start a second command, so reject it to prevent command injection.
         if (command.chars().anyMatch(c -> c < ' ' || c > 126 || c == ';')) {
             throw new IllegalArgumentException(
                     "command contains a semicolon or a character that is not printable ASCII: "

@@ -80,8 +80,7 @@ record ServerComparison(View view, List<Slot> slots, List<Server> servers, List<
         boolean hasOldServers = differences.stream().anyMatch(each -> each.state() == EXTRA);
         FailureWindow requests = errorRates.of(service.key());
         requests.setService(service.service() + "@" + service.selector().datacenter(), hasOldServers);
-        // While HAProxy is down, its servers are unknown. They must not count as replaced
-        // afterward.
+        // While HAProxy is down, its servers are unknown. They must not count as replaced afterward.
         if (!slots.isEmpty()) {
             requests.setServers(servers);
         }

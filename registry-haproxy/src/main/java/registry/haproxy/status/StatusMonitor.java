@@ -165,8 +165,7 @@ public final class StatusMonitor implements AutoCloseable {
         long open = Session.field(info, "CurrConns");
         if (open > 0 && open >= Session.field(info, "Maxconn")) {
             problems.add(("HAProxy has reached its connection limit with %d open connections; increase "
-                            + "haproxy.max_connections, or increase maxconn if you set it "
-                            + "in HAProxy's global section")
+                            + "haproxy.max_connections, or increase maxconn if you set it in HAProxy's global section")
                     .formatted(open));
         }
         return problems;

@@ -400,8 +400,7 @@ class ServiceWatchTest {
 
     @Test
     void failsOverWhenAgentIsDown() throws IOException {
-        // A bound socket that does not listen refuses connections, and keeps other tests from
-        // taking the port.
+        // A bound socket that does not listen refuses connections, and keeps other tests from taking the port.
         var socket = new Socket();
         opened.add(socket);
         socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));

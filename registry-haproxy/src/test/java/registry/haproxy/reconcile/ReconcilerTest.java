@@ -293,8 +293,7 @@ class ReconcilerTest {
     void writesFileAndRequestsManualReloadWithoutMaster() throws Exception {
         byte[] original = "# für alle\n".getBytes(StandardCharsets.ISO_8859_1);
         Path file = Files.write(directory.resolve("haproxy.cfg"), original);
-        // The rewritten file must keep these permissions, because HAProxy may run as a different
-        // user.
+        // The rewritten file must keep these permissions, because HAProxy may run as a different user.
         Set<PosixFilePermission> permissions = PosixFilePermissions.fromString("rw-r--r--");
         Files.setPosixFilePermissions(file, permissions);
         haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);

@@ -303,9 +303,8 @@ class SlotPlanTest {
                         .isTrue();
                 assertThat(slot.isDraining()).as("seed %d", seed).isEqualTo(desiredServer.draining());
             }
-            // If the first plan placed every instance, a second plan must have nothing to add. If
-            // some instances were left unplaced, a second plan may put them into the slots that
-            // the first plan freed.
+            // If the first plan placed every instance, a second plan must have nothing to add. If some instances were
+            // left unplaced, a second plan may put them into the slots that the first plan freed.
             if (plan.unplaced().isEmpty()) {
                 assertThat(plan(instances, after, connected.toArray(String[]::new))
                                 .additions())

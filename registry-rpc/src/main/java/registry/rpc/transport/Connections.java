@@ -220,8 +220,7 @@ final class Connections implements AutoCloseable {
      */
     void reportRejection(String event, Exception error, Socket socket) {
         rejectionReasons.put(socket.getInetAddress(), String.valueOf(error.getMessage()));
-        // Text after a colon may be controlled by the peer, so it is excluded from the rate limit
-        // key.
+        // Text after a colon may be controlled by the peer, so it is excluded from the rate limit key.
         String reason = String.valueOf(error.getMessage()).split(":", 2)[0];
         if (warnings.allows(socket.getInetAddress() + " " + reason)) {
             log.warn("{}: address={} error=\"{}\"", event, socket.getRemoteSocketAddress(), error.getMessage());
@@ -259,8 +258,7 @@ final class Connections implements AutoCloseable {
                 }
                 connection.tick(now, READ_TIMEOUT_NANOS);
             } catch (RuntimeException e) {
-                // A failure in one handler must not stop the timer thread, which serves all
-                // connections.
+                // A failure in one handler must not stop the timer thread, which serves all connections.
                 log.error("connection handler failed: peer={}", connection.peer(), e);
             }
         }

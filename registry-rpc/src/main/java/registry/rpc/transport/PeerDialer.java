@@ -177,9 +177,9 @@ public final class PeerDialer implements AutoCloseable {
             PeerHandshake peerHandshake = readPeerHandshake(stream, socket);
             if (!connections.isForLocalNode(peerHandshake, protocol)
                     || (!peerId.isEmpty() && !peerHandshake.from().equals(peerId))) {
-                throw new ProtocolException("the peer is not the expected node, or it belongs to another cluster: "
-                        + "address="
-                        + remoteAddress);
+                throw new ProtocolException(
+                        "the peer is not the expected node, or it belongs to another cluster: address="
+                                + remoteAddress);
             }
             if (tls != null && stream.tls() != null) {
                 tls.verifyAnnouncedDatacenter(stream.tls(), peerHandshake);
@@ -188,8 +188,7 @@ public final class PeerDialer implements AutoCloseable {
             started = true;
             return connection;
         } catch (SSLException e) {
-            // With TLS 1.3, the peer's rejection of this agent's certificate arrives on the first
-            // read.
+            // With TLS 1.3, the peer's rejection of this agent's certificate arrives on the first read.
             HandshakeRejectedException rejection = Objects.requireNonNull(tls).toRejection(e);
             connections.reportRejection("failed to connect to peer", rejection, socket);
             throw rejection;

@@ -125,8 +125,7 @@ public final class Transport implements AutoCloseable {
             try {
                 accept(socket.accept());
             } catch (IOException e) {
-                // Keep accepting after a short delay. The process may be temporarily out of file
-                // descriptors.
+                // Keep accepting after a short delay. The process may be temporarily out of file descriptors.
                 LockSupport.parkNanos(ACCEPT_RETRY_DELAY_NANOS);
             }
         }

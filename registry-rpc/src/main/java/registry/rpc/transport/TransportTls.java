@@ -168,7 +168,7 @@ public final class TransportTls {
     private void warnIfCertificateInvalid() {
         inUse().validityError(Instant.now())
                 .ifPresent(problem ->
-                        log.warn("other nodes will reject this node's RPC certificate: " + "reason=\"{}\"", problem));
+                        log.warn("other nodes will reject this node's RPC certificate: reason=\"{}\"", problem));
     }
 
     private SSLContext context() {
@@ -233,8 +233,7 @@ public final class TransportTls {
                     ? "the peer sent the TLS alert "
                             + alert
                             + "; if the peer requires a client certificate, set cert_file "
-                            + "and key_file on this node, or set auto_encrypt.allow_tls on "
-                            + "the servers"
+                            + "and key_file on this node, or set auto_encrypt.allow_tls on the servers"
                     : inUse().validityError(Instant.now())
                             .orElse(("the peer rejected this node's TLS settings or "
                                             + "the certificate in %s (TLS alert %s)")

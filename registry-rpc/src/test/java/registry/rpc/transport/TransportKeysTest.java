@@ -187,8 +187,7 @@ class TransportKeysTest {
             session.out().flush();
             try {
                 PeerHandshake.read(new DataInputStream(session.in()));
-                // Send a request frame without a body. Its fields are the length, frame kind, call
-                // ID and message type.
+                // Send a request frame without a body. Its fields are the length, frame kind, call ID and message type.
                 session.out().write(ByteArrays.of(10, (byte) 2, 1L, (byte) 1));
                 session.out().flush();
                 return session.in().read() >= 0;

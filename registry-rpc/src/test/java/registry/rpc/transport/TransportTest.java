@@ -100,8 +100,7 @@ class TransportTest {
         PeerConnection connection = awaitConnection(dial("server"));
         assertThat(rejectionOf(connection, 2, 1).isOverloaded()).isFalse();
 
-        // The server's 2 MiB limit for active requests fits two of these requests, but not a
-        // third.
+        // The server's 2 MiB limit for active requests fits two of these requests, but not a third.
         var _ = connection.call((byte) 3, new byte[900_000], 60_000, 0);
         var _ = connection.call((byte) 3, new byte[900_000], 60_000, 0);
         await().until(() -> held.size() == 2);

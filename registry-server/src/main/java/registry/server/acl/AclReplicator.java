@@ -198,7 +198,7 @@ public final class AclReplicator implements AutoCloseable {
         }
         if (!newConflicts.equals(conflicts)) {
             newConflicts.forEach(each -> log.warn(
-                    "skipped ACL object during replication: primary_datacenter={} " + "reason=\"{}\"",
+                    "skipped ACL object during replication: primary_datacenter={} reason=\"{}\"",
                     primary.name(),
                     each));
         }

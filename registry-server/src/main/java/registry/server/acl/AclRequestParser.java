@@ -106,8 +106,7 @@ public final class AclRequestParser {
                             : 0);
         } catch (IOException | NumberFormatException e) {
             throw ApiException.rejected(
-                    "Failed to read the reset index from %s: %s. The file must be readable and "
-                            + "contain only the index.",
+                    "Failed to read the reset index from %s: %s. The file must be readable and contain only the index.",
                     resetFile, e);
         }
     }
@@ -248,7 +247,7 @@ public final class AclRequestParser {
             return Duration.between(clock.now(), Instant.parse(token.expirationTime()));
         } catch (DateTimeParseException e) {
             throw ApiException.badRequest(
-                    "Bad request: Token decoding failed: ExpirationTime \"%s\" is not an " + "RFC 3339 timestamp",
+                    "Bad request: Token decoding failed: ExpirationTime \"%s\" is not an RFC 3339 timestamp",
                     token.expirationTime());
         }
     }
@@ -286,8 +285,8 @@ public final class AclRequestParser {
             if (request.name().equals(AclTables.READ_ONLY.id())
                     && !(policy.rules().equals(AclTables.READ_ONLY.rules())
                             && policy.datacenters().isEmpty())) {
-                throw ApiException.rejected("Changing the Rules or Datacenters of the builtin/global-read-only "
-                        + "policy is not permitted");
+                throw ApiException.rejected(
+                        "Changing the Rules or Datacenters of the builtin/global-read-only policy is not permitted");
             }
             requireName(POLICY_NAME, "Policy", policy.name());
             // An imported policy can have rules that the API rejects. They may stay unchanged.

@@ -127,9 +127,8 @@ final class Bindings {
             case "role" -> roles.addAll(linksTo(AclTables.ROLES, name));
             case "policy" -> {
                 List<Link> links = linksTo(AclTables.POLICIES, name);
-                // Never grant the global-management policy if its name came from a placeholder.
-                // Otherwise a claim value alone could select that policy. The rule must spell out
-                // the name.
+                // Never grant the global-management policy if its name came from a placeholder. Otherwise a claim value
+                // alone could select that policy. The rule must spell out the name.
                 if (!name.equals(rule.bindName())) {
                     links.removeIf(link -> link.id().equals(AclTables.MANAGEMENT));
                 }
@@ -172,8 +171,7 @@ final class Bindings {
             if (!SAFE_CLAIM.matcher(value).matches()) {
                 throw Denials.of("the JWT claim for ${value."
                         + placeholder.group(1)
-                        + "} is not a valid name: it must consist of 1 to 256 letters,"
-                        + " digits, hyphens or underscores");
+                        + "} is not a valid name: it must consist of 1 to 256 letters, digits, hyphens or underscores");
             }
             placeholder.appendReplacement(result, value.toLowerCase(Locale.ROOT));
         }

@@ -69,7 +69,7 @@ final class JwtVerifier {
         JWSObject signed = parse(jwt);
         List<String> algorithms = config.algorithms().isEmpty() ? List.of("RS256") : config.algorithms();
         if (!algorithms.contains(signed.getHeader().getAlgorithm().getName())) {
-            throw Denials.of("the JWT's algorithm (alg) is not in JWTSupportedAlgs, which defaults to " + "RS256");
+            throw Denials.of("the JWT's algorithm (alg) is not in JWTSupportedAlgs, which defaults to RS256");
         }
         boolean isAuthentic = jwks == null
                 ? staticKeys.stream().anyMatch(key -> isSignedBy(signed, key))

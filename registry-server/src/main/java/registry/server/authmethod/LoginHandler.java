@@ -67,9 +67,8 @@ final class LoginHandler {
         // have changed in the meantime.
         State current = server.store().current();
         AuthMethodOp.Login op = command(current, method, jwt, description);
-        // Skip the token limit check when retrying a login that was already applied. The token
-        // from the first attempt may have brought the count up to the limit, but the retry must
-        // still receive the stored result.
+        // Skip the token limit check when retrying a login that was already applied. The token from the first attempt
+        // may have brought the count up to the limit, but the retry must still receive the stored result.
         if (WriteContext.unloggedRetry()
                 .flatMap(id -> DedupTable.outcome(current, id))
                 .isEmpty()) {

@@ -74,9 +74,8 @@ public record VoterChangePlanner(
             State state = candidate.state();
             if (leavers.contains(raftId)
                     || (state != State.ALIVE && state != State.FAILED && !aliveVoters.contains(raftId))) {
-                // The server has notified the leader that it is leaving, or gossip reports that it
-                // is leaving or has left. The gossip report is ignored if the server is a voter
-                // that still responds to the leader.
+                // The server has notified the leader that it is leaving, or gossip reports that it is leaving or has
+                // left. The gossip report is ignored if the server is a voter that still responds to the leader.
                 leaving.add(raftId);
             } else if (state == State.ALIVE) {
                 alive.add(raftId);
@@ -116,10 +115,9 @@ public record VoterChangePlanner(
                     var remove = new MemberChange.RemoveVoter(previousId.get());
                     return isVoter ? List.of(remove) : List.of(remove, new MemberChange.AddVoter(raftId));
                 }
-                // The candidate's disk was wiped, but its previous Raft ID cannot be removed yet.
-                // This can happen after an election, because a new leader initially considers all
-                // voters alive. Delay the promotion. Otherwise, the previous ID would remain as a
-                // dead voter and increase the quorum size.
+                // The candidate's disk was wiped, but its previous Raft ID cannot be removed yet. This can happen after
+                // an election, because a new leader initially considers all voters alive. Delay the promotion.
+                // Otherwise, the previous ID would remain as a dead voter and increase the quorum size.
                 continue;
             }
             if (!isVoter && isStable(raftId) && !hasRecentlyUnresponsiveVoter()) {

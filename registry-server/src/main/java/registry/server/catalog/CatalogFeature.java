@@ -67,9 +67,8 @@ public final class CatalogFeature implements Feature {
     public List<LeaderTask> leaderTasks(ServerContext server) {
         var lastTerm = new AtomicLong();
         return List.of(new LeaderTask("elections", term -> {
-            // The health summary treats frequent elections as a problem, so the
-            // routine ones are not recorded: a single server elects itself at
-            // every start, and a leader transfers leadership before it stops.
+            // The health summary treats frequent elections as a problem, so the routine ones are not recorded: a single
+            // server elects itself at every start, and a leader transfers leadership before it stops.
             if (lastTerm.get() != term
                     && server.consensus().peers().size() > 1
                     && !server.consensus().wasTransferred(term)) {

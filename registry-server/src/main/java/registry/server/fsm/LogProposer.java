@@ -82,7 +82,7 @@ public record LogProposer(Consensus consensus, Fsm fsm, Clock clock, WriteTimeou
             Thread.currentThread().interrupt();
             throw new ApiException(
                     ApiException.Kind.UNKNOWN,
-                    "interrupted while waiting for the Raft log; the write may or may not " + "have been applied",
+                    "interrupted while waiting for the Raft log; the write may or may not have been applied",
                     e);
         }
     }

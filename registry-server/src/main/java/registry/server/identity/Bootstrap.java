@@ -136,8 +136,7 @@ final class Bootstrap {
     private static Action join(Set<String> clusters) {
         return clusters.size() == 1
                 ? new Action.Join(clusters.iterator().next())
-                : conflict("cannot choose a cluster to join because the gossip pool contains "
-                        + "multiple clusters: "
+                : conflict("cannot choose a cluster to join because the gossip pool contains multiple clusters: "
                         + clusters);
     }
 
@@ -155,8 +154,7 @@ final class Bootstrap {
                 eligible.add(other.raftId());
             } else if (other.expect() != 0) {
                 return conflict(("servers have different bootstrap_expect values: %d on this server, %d "
-                                + "on the server with Raft ID %s; use the same value on "
-                                + "all servers")
+                                + "on the server with Raft ID %s; use the same value on all servers")
                         .formatted(self.expect(), other.expect(), other.raftId()));
             }
         }

@@ -82,8 +82,7 @@ final class ClusterRules {
                         + "move %s to another location and start it again. To return to "
                         + "the old cluster instead: (1) save a snapshot of the recovered cluster, "
                         + "(2) stop all of its servers and move their data directories aside, "
-                        + "(3) only then run \"rm %s/%s\" on this server, and "
-                        + "(4) start the stopped servers again")
+                        + "(3) only then run \"rm %s/%s\" on this server, and (4) start the stopped servers again")
                 .formatted(
                         view.self().name(),
                         view.clusterId(),

@@ -72,8 +72,7 @@ final class NoteRules {
             Server before = known.get(server.raftId());
             boolean isInitialVoter = response.clusterId().isEmpty()
                     && view.disk().initialVoters().contains(server.raftId());
-            // A copy of a server reports the same Raft ID. The known address wins while it
-            // responds.
+            // A copy of a server reports the same Raft ID. The known address wins while it responds.
             if ((response.isMemberOf(view.clusterId()) || isInitialVoter)
                     && (!responding.containsKey(server.raftId())
                             || (before != null && before.address().equals(server.address())))) {

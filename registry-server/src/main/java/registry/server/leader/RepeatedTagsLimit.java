@@ -56,8 +56,7 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
         try {
             op.apply(trial);
         } catch (ApiException e) {
-            // Let the command through. The state machine reports the error when it applies the
-            // command.
+            // Let the command through. The state machine reports the error when it applies the command.
             return;
         }
         for (Instance instance : changedInstances(trial)) {
@@ -66,8 +65,7 @@ public record RepeatedTagsLimit(Proposer next, StateStore store) implements Prop
             if (length > MAX_LENGTH && length > repeatedLength(before, old)) {
                 throw ApiException.badRequest(
                         "Invalid service \"%s\": the length of its tags in JSON, multiplied by the"
-                                + " number of its checks, is too large (%d > %d characters); use fewer "
-                                + "tags or checks",
+                                + " number of its checks, is too large (%d > %d characters); use fewer tags or checks",
                         instance.service().id(), length, MAX_LENGTH);
             }
         }

@@ -168,7 +168,7 @@ public record OperatorEndpoint(
         if (config.lastContactThreshold().isNegative()
                 || config.serverStabilizationTime().isNegative()) {
             throw ApiException.badRequest(
-                    "Bad request: LastContactThreshold and ServerStabilizationTime must not" + " be negative");
+                    "Bad request: LastContactThreshold and ServerStabilizationTime must not be negative");
         }
         return config;
     }

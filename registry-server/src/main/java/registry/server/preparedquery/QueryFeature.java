@@ -15,10 +15,9 @@ public final class QueryFeature implements Feature {
 
     @Override
     public List<TableSpec<?>> tables() {
-        // ACLs do not filter this table, because any caller may execute a query. The endpoint
-        // checks whether the caller may read a query's definition. Queries count as application
-        // data for the memory limits, because any application with session:write can create
-        // unnamed queries.
+        // ACLs do not filter this table, because any caller may execute a query. The endpoint checks whether the caller
+        // may read a query's definition. Queries count as application data for the memory limits, because any
+        // application with session:write can create unnamed queries.
         return List.of(TableSpec.filtered(
                 QueryTable.QUERIES, (_, _) -> true, MemoryAccounting.applicationData(QueryFeature::estimateBytes)));
     }

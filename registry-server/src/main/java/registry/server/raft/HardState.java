@@ -94,9 +94,8 @@ final class HardState implements RaftMetaStorage {
     public boolean setTermAndVotedFor(long newTerm, PeerId peer) {
         byte[] name = peer.isEmpty() ? new byte[0] : peer.toString().getBytes(StandardCharsets.UTF_8);
         store.put(NodeStore.META, KEY, ByteArrays.of(newTerm, name), true);
-        // When JRaft votes for another server, it stores the new term and the vote in separate
-        // calls. If a single call sets both a new term and a vote, this server has therefore
-        // become a candidate and voted for itself.
+        // When JRaft votes for another server, it stores the new term and the vote in separate calls. If a single call
+        // sets both a new term and a vote, this server has therefore become a candidate and voted for itself.
         boolean isNewTerm = newTerm > term;
         term = newTerm;
         vote = peer.copy();

@@ -253,12 +253,10 @@ public final class JraftNode implements AutoCloseable {
         }
         int bytes = command.length;
         if (bytes > RaftConnections.MAX_COMMAND_BYTES) {
-            // The command would not fit into an RPC frame, so the leader would keep trying to
-            // replicate it forever.
+            // The command would not fit into an RPC frame, so the leader would keep trying to replicate it forever.
             return CompletableFuture.failedFuture(Proposal.tooLarge(bytes));
         }
-        // Increment both counters before checking either limit, because decrementPending() always
-        // decrements both.
+        // Increment both counters before checking either limit, because decrementPending() always decrements both.
         int queuedCommands = pendingCommands.incrementAndGet();
         long queuedBytes = pendingBytes.addAndGet(bytes);
         if (queuedCommands > JraftOptions.MAX_PENDING_COMMANDS || queuedBytes > MAX_PENDING_BYTES) {

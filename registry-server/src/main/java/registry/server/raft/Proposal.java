@@ -84,6 +84,6 @@ final class Proposal extends CompletableFuture<Object> implements Closure {
     private static ApiException unknownOutcome(String message) {
         return new ApiException(
                 Kind.UNKNOWN,
-                "Raft could not confirm the write, so it is not known whether the write was " + "applied: " + message);
+                "Raft could not confirm the write, so it is not known whether the write was applied: " + message);
     }
 }

@@ -105,7 +105,7 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
             String detail =
                     damaged.isEmpty() ? "; snapshot directory: \"" + dir + "\"" : "; damaged snapshots: " + damaged;
             throw new DamagedDatabaseException(
-                    ("the Raft log starts at entry %d, but no valid snapshot covers the " + "earlier entries%s")
+                    "the Raft log starts at entry %d, but no valid snapshot covers the earlier entries%s"
                             .formatted(raftLog.getFirstLogIndex(), detail));
         }
     }

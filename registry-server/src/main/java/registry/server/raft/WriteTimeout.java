@@ -77,7 +77,7 @@ public final class WriteTimeout {
     private ApiException timedOut() {
         return new ApiException(
                 ApiException.Kind.UNKNOWN,
-                ("timed out after %s waiting for the Raft log; the write may or may not " + "have been applied")
+                "timed out after %s waiting for the Raft log; the write may or may not have been applied"
                         .formatted(GoDuration.format(timeout)));
     }
 }

@@ -150,9 +150,8 @@ public final class BlockingQueries implements AutoCloseable {
             }
             if (request.consistency() != Consistency.STALE
                     && Long.compareUnsigned(request.minIndex(), state.index()) > 0) {
-                // The client's index is higher than the leader's, for example because it comes
-                // from a previous cluster. Shorten the wait, so that the client soon receives a
-                // valid index.
+                // The client's index is higher than the leader's, for example because it comes from a previous cluster.
+                // Shorten the wait, so that the client soon receives a valid index.
                 deadlineNanos = Math.min(deadlineNanos, System.nanoTime() + FUTURE_INDEX_TIMEOUT.toNanos());
             }
         }

@@ -108,8 +108,7 @@ final class ReadResponder {
             });
             return reply != null && (reply.content() == null || request.streamed()) ? reply : null;
         } catch (RuntimeException e) {
-            // Return null so that the caller repeats the request on a thread that may block,
-            // and gets the error there.
+            // Return null so that the caller repeats the request on a thread that may block, and gets the error there.
             return null;
         }
     }
@@ -262,8 +261,7 @@ final class ReadResponder {
          */
         ApiResponse withQueryMeta(ApiResponse response) {
             StreamingBody content = response.content();
-            // Only the leader serves default and consistent reads, so the leader can be unknown
-            // only for a stale read.
+            // Only the leader serves default and consistent reads, so the leader can be unknown only for a stale read.
             boolean knowsLeader = request.consistency() != Consistency.STALE
                     || consensus.leaderId().isPresent();
             var meta = new ApiResponse.QueryMeta(

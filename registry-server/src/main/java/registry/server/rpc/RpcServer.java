@@ -165,14 +165,12 @@ public final class RpcServer implements PeerConnection.Handler {
                     ApiException.Kind.NO_LEADER,
                     ErrorTexts.NO_LEADER + ": the server is still importing Consul's data");
         }
-        // A request that is marked as forwarded is not routed to the leader again, so only servers
-        // may set this flag.
+        // A request that is marked as forwarded is not routed to the leader again, so only servers may set this flag.
         if (frame.forwarded() && !request.connection().isFromServer()) {
             throw ApiException.badRequest("rpc: only servers may forward requests");
         }
         if (!frame.request().datacenter().isEmpty()) {
-            // Validate the datacenter early. The lookup throws if the request cannot be forwarded
-            // there.
+            // Validate the datacenter early. The lookup throws if the request cannot be forwarded there.
             datacenters.in(frame.request().datacenter());
         }
         ServerRequest call = frame.request();

@@ -82,9 +82,8 @@ public record SessionEndpoint(Proposer proposer, SessionTimers timers, Duration 
         long graceMillis = ttl(session.ttl()).toMillis() * GRACE_TTLS;
         var create = new SessionOp.Create(session, graceMillis);
         String id = timers.renewing(session.id(), () -> proposer.propose(create));
-        // If this request is a retry, the first attempt may already have created a session with a
-        // different ID. The proposal then returns the ID of that session, so restart its TTL timer
-        // as well.
+        // If this request is a retry, the first attempt may already have created a session with a different ID. The
+        // proposal then returns the ID of that session, so restart its TTL timer as well.
         return timers.renewing(id, () -> ApiResponse.json(request, Map.of("ID", id)));
     }
 

@@ -66,8 +66,7 @@ public final class SessionTimers {
     }
 
     private long deadlineAfterRenewal(SessionRow row, long startNanos) {
-        // The supplied time stands still during a leadership transfer, and catches up if that
-        // fails.
+        // The supplied time stands still during a leadership transfer, and catches up if that fails.
         long elapsedMillis = (clock.nanos() - startNanos) / 1_000_000;
         return Math.max(time.getAsLong() + row.graceMillis(), row.deadline() + elapsedMillis);
     }

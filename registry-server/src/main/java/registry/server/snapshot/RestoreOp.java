@@ -56,8 +56,7 @@ public sealed interface RestoreOp extends Op<Boolean> {
             try {
                 return SnapshotArchive.featureLevel(RestoreTable.archive(state, restore));
             } catch (IOException e) {
-                // Reject a damaged archive now, so that it cannot raise the cluster's feature
-                // level.
+                // Reject a damaged archive now, so that it cannot raise the cluster's feature level.
                 throw ApiException.rejected(String.valueOf(e.getMessage()));
             }
         }

@@ -138,8 +138,7 @@ public final class StateCodec {
             }
             return Table.of(def, rows);
         } catch (RuntimeException e) {
-            // A row is not valid JSON for this type, or lacks a field that its keys are derived
-            // from.
+            // A row is not valid JSON for this type, or lacks a field that its keys are derived from.
             throw new IOException("table " + def.name() + ": " + e.getMessage(), e);
         }
     }

@@ -242,9 +242,8 @@ public class NodeStore implements AutoCloseable {
         var tableFormat = new BlockBasedTableConfig().setFormatVersion(7).setChecksumType(ChecksumType.kXXH3);
         return new ColumnFamilyOptions()
                 .setWriteBufferSize(memtableBytes)
-                // Compression is not worthwhile, because log entries are deleted once snapshots
-                // cover them. Using the same setting on all levels also lets RocksDB move
-                // non-overlapping files down without rewriting them.
+                // Compression is not worthwhile, because log entries are deleted once snapshots cover them. Using the
+                // same setting on all levels also lets RocksDB move non-overlapping files down without rewriting them.
                 .setCompressionType(CompressionType.NO_COMPRESSION)
                 .setTableFormatConfig(tableFormat.setBlockCache(cache));
     }

@@ -63,9 +63,9 @@ public record TxnEndpoint(
         if (!requested.writes()) {
             // Reject read-only transactions on this route. They may need no permissions, so
             // accepting them would let any client append to the Raft log.
-            throw ApiException.badRequest("transaction has no write operations; read-only transactions must use "
-                    + "the RPC method "
-                    + READ.name());
+            throw ApiException.badRequest(
+                    "transaction has no write operations; read-only transactions must use the RPC method "
+                            + READ.name());
         }
         TxnResult result = run(state, caller, requested, txn -> apply(state, caller, request, txn));
         return ApiResponse.json(request, result).withStatus(statusOf(result));
@@ -131,8 +131,7 @@ public record TxnEndpoint(
             if (ReadThrottle.run(request, throttle -> exceedsResultLimit(trial, caller, throttle))) {
                 throw new ApiException(
                         ApiException.Kind.TOO_LARGE,
-                        "A transaction with writes may read at most 1 MiB; use a read-only "
-                                + "transaction to read more");
+                        "A transaction with writes may read at most 1 MiB; use a read-only transaction to read more");
             }
         }
         return proposer.propose(new TxnOp(complete));
@@ -202,9 +201,8 @@ public record TxnEndpoint(
                     check.verb(),
                     validator
                             .complete(check.check().node(), check.check())
-                            // The validator derives a missing check type from the check
-                            // definition. A transaction must store the type as it was sent,
-                            // so restore the original value.
+                            // The validator derives a missing check type from the check definition. A transaction must
+                            // store the type as it was sent, so restore the original value.
                             .with(c -> c.type = type));
         }
         return new Txn.Op(op.kv(), node, service, check);

@@ -54,8 +54,7 @@ final class TxnExecutor {
             }
         }
         if (failures.isEmpty()) {
-            // Use concat instead of flatMap, because an iterator over flatMap buffers all rows of
-            // an operation.
+            // Use concat instead of flatMap, because an iterator over flatMap buffers all rows of an operation.
             return TxnResult.succeeded(() -> executor.results.stream()
                     .map(Supplier::get)
                     .reduce(Stream.empty(), Stream::concat)

@@ -32,8 +32,7 @@ public final class FilterFuzzer {
         try {
             var _ = Filter.of(text, ServiceEntry.class).test(ENTRY);
         } catch (ApiException expected) {
-            // The text is not a valid filter. Continue, because it may still be a valid regular
-            // expression.
+            // The text is not a valid filter. Continue, because it may still be a valid regular expression.
         }
         try {
             Pattern regex = BoundedRegex.compile(text);

@@ -321,8 +321,7 @@ final class AclReplicatorTest {
         try (var replicator = standaloneReplicator(secret::get)) {
             await().until(() -> replicator.status().lastSuccess().equals(now.get()));
             secret.set("");
-            // Create a policy to wake the blocking query. The replicator then notices that its
-            // token is missing.
+            // Create a policy to wake the blocking query. The replicator then notices that its token is missing.
             createPolicy(primary, ROOT, "app", RULES);
             await().until(() -> !replicator.status().lastErrorMessage().isEmpty());
 

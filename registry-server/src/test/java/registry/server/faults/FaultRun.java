@@ -48,8 +48,7 @@ final class FaultRun {
             }
             registers.close();
             try {
-                // Stop waiting if servers have applied different writes, because they can never
-                // converge.
+                // Stop waiting if servers have applied different writes, because they can never converge.
                 await().until(() -> !cluster.applied.violations().isEmpty() || statesMatch(cluster));
             } catch (ConditionTimeoutException e) {
                 violations.add("servers did not converge to the same state: " + state(cluster));

@@ -131,8 +131,7 @@ final class FaultyNetwork implements AutoCloseable {
                     sockets.add(caller);
                     Thread.ofVirtual().name("connection " + to).start(() -> identify(caller));
                 } catch (IOException e) {
-                    // The listener is closed, or the process is temporarily out of file
-                    // descriptors.
+                    // The listener is closed, or the process is temporarily out of file descriptors.
                 }
             }
         }

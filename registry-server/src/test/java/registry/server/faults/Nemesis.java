@@ -256,8 +256,7 @@ final class Nemesis {
         leaving.relinquishLeadership();
         cluster.gossip.setState(node.name, State.LEFT);
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(2);
-        // Limit the wait. The server may never learn of its removal, because the leader stops
-        // replicating to it.
+        // Limit the wait. The server may never learn of its removal, because the leader stops replicating to it.
         while (leaving.isVoter() && System.nanoTime() - end < 0) {
             sleepMillis(20);
         }

@@ -248,8 +248,7 @@ final class IdentitySimulation {
                 polled.remove(host.address);
                 hasChanged |= !polled.equals(process.polled);
                 process.polled = polled;
-                // A status that is outdated by two voter changes can look like a fork until it is
-                // polled again.
+                // A status that is outdated by two voter changes can look like a fork until it is polled again.
                 boolean seesFork = host.isLeader()
                         && !process.status.otherHistory(responses).isEmpty();
                 process.forkRounds = seesFork ? process.forkRounds + 1 : 0;

@@ -164,8 +164,7 @@ class IdentitySimulationTest {
             case NODE_ID_CHANGED -> world.check(leader == null, "a clone does not join its cluster");
             case SUSPENDED -> world.check(leader == null, "a server stays suspended despite a leader");
             case EMPTY -> {
-                // The servers of a former cluster poll this one, even if they do not gossip with
-                // it.
+                // The servers of a former cluster poll this one, even if they do not gossip with it.
                 Set<String> callers = requireNonNull(host.process).callers;
                 Stream<ServerStatus> polling = running(world, other -> callers.contains(other.address)).stream()
                         .map(SimulatedHost::status);

@@ -316,8 +316,7 @@ class SerfHealthReconcilerTest {
                      "Service":{"ID":"web","Service":"web"}}\
                     """.formatted((Object[]) each.split(" ")));
         }
-        // One member has a new ID. The other has an ID that previously belonged to a node with a
-        // different name.
+        // One member has a new ID. The other has an ID that previously belonged to a node with a different name.
         String fresh = "11111111-2222-3333-4444-555555555599";
         test.members.put("n2", "10.0.0.2", 0, MembershipView.State.ALIVE, fresh);
         awaitWakeUp().until(() -> test.text("GET /v1/catalog/node/", "n2").contains(fresh));

@@ -213,8 +213,8 @@ class JraftNodeTest {
         }
         assertThatThrownBy(() -> TestServer.open(tmp))
                 .isInstanceOf(IOException.class)
-                .hasMessageStartingWith("entry 5 of the Raft log is damaged: the entry is missing, and the next"
-                        + " entry has index 6");
+                .hasMessageStartingWith(
+                        "entry 5 of the Raft log is damaged: the entry is missing, and the next entry has index 6");
     }
 
     @Test

@@ -56,8 +56,7 @@ public final class SnapshotFuzzer {
         try {
             SnapshotArchive.read(new ByteArrayInputStream(archive.toByteArray()), Fsm.TABLES);
         } catch (IOException expected) {
-            // The input is not a valid archive. Continue, because it may still be a valid Raft
-            // snapshot.
+            // The input is not a valid archive. Continue, because it may still be a valid Raft snapshot.
         }
         try {
             state = read(input);

@@ -408,10 +408,9 @@ class NodeStoreTest {
                 while (bytes[at] != 'k' || bytes[at + 1] != 'e') {
                     at++;
                 }
-                // Overwrite the high byte of the record length. The key is preceded by the CRC (4
-                // bytes), record length (2, little-endian), type (1), batch header (12), tag (1),
-                // column family (1) and key length (1). The high byte is at offset 5 and the key
-                // is at offset 22, so they are 17 bytes apart.
+                // Overwrite the high byte of the record length. The key is preceded by the CRC (4 bytes), record length
+                // (2, little-endian), type (1), batch header (12), tag (1), column family (1) and key length (1). The
+                // high byte is at offset 5 and the key is at offset 22, so they are 17 bytes apart.
                 bytes[at - 17] = (byte) 0x7f;
             }
         }

@@ -74,8 +74,7 @@ class RowBackupsTest {
 
     @Test
     void syncsEarlierRecordsAfterFailedWrite() throws IOException {
-        // Writes fail once the file needs compaction, because a directory occupies the path of the
-        // temporary file.
+        // Writes fail once the file needs compaction, because a directory occupies the path of the temporary file.
         Files.createDirectories(dir.resolve("rows/local-rows.new/obstacle"));
         for (int i = 0; i < 20; i++) {
             put("a", "x".repeat(100_000));

@@ -138,8 +138,7 @@ public final class KeyringManager implements AutoCloseable {
 
     private String unavailableReason() {
         return keyring.isEnabled()
-                ? "Keyring operations are disabled while encrypt_verify_incoming or "
-                        + "encrypt_verify_outgoing is false"
+                ? "Keyring operations are disabled while encrypt_verify_incoming or encrypt_verify_outgoing is false"
                 : "Keyring is empty (encryption not enabled)";
     }
 

@@ -224,8 +224,7 @@ public record MemberRecord(
     public Member member() {
         int status = switch (state) {
             case STARTING, ALIVE -> Member.ALIVE;
-            // Show a leaving member as left. It has already announced its departure, and
-            // its process is about to exit.
+            // Show a leaving member as left. It has already announced its departure, and its process is about to exit.
             case LEAVING, LEFT -> Member.LEFT;
             case FAILED -> Member.FAILED;
         };

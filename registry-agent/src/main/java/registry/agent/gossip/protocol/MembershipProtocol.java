@@ -197,9 +197,8 @@ public class MembershipProtocol {
         if (changed) {
             changed = false;
             List<MemberRecord> all = table.all();
-            // Compare member tables with each new neighbor. The comparison also opens a TCP
-            // connection to the neighbor. If the neighbor later exits, the closed connection alerts
-            // this node immediately.
+            // Compare member tables with each new neighbor. The comparison also opens a TCP connection to the neighbor.
+            // If the neighbor later exits, the closed connection alerts this node immediately.
             detector.updateNeighbors(Neighbors.of(node.id(), node.isStarting() ? List.of() : all))
                     .forEach(dissemination::compare);
             failed = all.stream()
@@ -292,8 +291,7 @@ public class MembershipProtocol {
         joinDeadline = ProbeTarget.NEVER;
         if (!nameConflict.hasMetOthers()) {
             node.emit(new ProtocolAction.GiveUp("max join retry exhausted: could not join any retry_join address; "
-                    + "check the addresses, datacenter and encrypt settings, or "
-                    + "increase retry_max"));
+                    + "check the addresses, datacenter and encrypt settings, or increase retry_max"));
         }
     }
 
@@ -559,9 +557,8 @@ public class MembershipProtocol {
         }
         for (MemberRecord holder : table.findConflicts(record)) {
             if (!record.replaces(holder)) {
-                // Notify the sender that its name or ID is taken, and probe the holder in case it
-                // has exited. If both have the same address, skip the probe: the message is usually
-                // a delayed one from an earlier process.
+                // Notify the sender that its name or ID is taken, and probe the holder in case it has exited. If both
+                // have the same address, skip the probe: the message is usually a delayed one from an earlier process.
                 dissemination.send(record, GossipMessage.of(null, 0, List.of(holder)));
                 if (!record.sharesAddress(holder)) {
                     detector.probeNameHolder(holder);
@@ -751,9 +748,8 @@ public class MembershipProtocol {
         }
         for (MemberRecord earlier : conflicts) {
             if (update.replaces(earlier)) {
-                // Mark the earlier process as failed or left. This is needed only if that process
-                // had a different name, because otherwise the update has already replaced its
-                // record.
+                // Mark the earlier process as failed or left. This is needed only if that process had a different name,
+                // because otherwise the update has already replaced its record.
                 confirm(earlier.process(), true);
             }
         }
@@ -784,9 +780,8 @@ public class MembershipProtocol {
                 suspicions.reset();
             }
         } else {
-            // The record may be stale, because the process that it describes may have exited
-            // without the sender noticing. Contact that process to find out whether it is still
-            // running.
+            // The record may be stale, because the process that it describes may have exited without the sender
+            // noticing. Contact that process to find out whether it is still running.
             dissemination.requestTable(update);
             boolean hasYielded = update.process().equals(yieldedTo);
             if (!node.isStarting() && !hasYielded && node.prepareRefutation(update)) {
@@ -828,7 +823,7 @@ public class MembershipProtocol {
         if (!keepsRunningDespite(record) && nameConflict.onClaim(time())) {
             node.emit(new ProtocolAction.GiveUp(record.nameConflictMessage()));
         } else if (nameConflict.isAccepted() || keepsRunningDespite(record)) {
-            String line = "node name conflict; this agent keeps running but is not visible to " + "other members: ";
+            String line = "node name conflict; this agent keeps running but is not visible to other members: ";
             node.emit(new ProtocolAction.Log(Level.ERROR, line + record.nameConflictMessage()));
             if (nextClaim == ProbeTarget.NEVER) {
                 // Once per claim, let the servers log the conflict even if none is a neighbor.

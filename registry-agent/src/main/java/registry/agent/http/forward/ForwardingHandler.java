@@ -217,9 +217,8 @@ final class ForwardingHandler {
         if (read.options().cached()) {
             headers.add(new Header("X-Cache", isCacheHit ? "HIT" : "MISS"));
             if (isCacheHit) {
-                // As in Consul, Age is 0 for a cache entry that background refresh keeps current.
-                // An entry counts as current only if the server that sent the response knew the
-                // leader.
+                // As in Consul, Age is 0 for a cache entry that background refresh keeps current. An entry counts as
+                // current only if the server that sent the response knew the leader.
                 boolean isRefreshed = usesCache(read) && response.queryMeta().leader();
                 long ageSeconds = isRefreshed ? 0 : response.lastContactMillis() / 1_000;
                 headers.add(new Header("Age", Long.toString(ageSeconds)));
@@ -253,9 +252,8 @@ final class ForwardingHandler {
             if (!isWatched || RequestContext.isAbandoned()) {
                 throw e;
             }
-            // The interrupt means that the client has closed the connection. The client may have
-            // closed only its sending side and may still expect a response. Repeat the read without
-            // waiting for a change.
+            // The interrupt means that the client has closed the connection. The client may have closed only its
+            // sending side and may still expect a response. Repeat the read without waiting for a change.
             response = serverClient.call(request.waiting(request.minIndex(), MIN_WAIT_TIME), FINAL_READ_TIMEOUT);
             Thread.currentThread().interrupt();
         }

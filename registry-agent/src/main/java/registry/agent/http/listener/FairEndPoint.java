@@ -91,9 +91,8 @@ final class FairEndPoint extends SocketChannelEndPoint {
                 }
             });
         } else if (lastReader != null && lastReader.getState() == Thread.State.WAITING) {
-            // A virtual thread is waiting for more of the request body, and the task only wakes
-            // that thread. Queue the wakeup, so that the thread resumes when the scheduler next
-            // serves this client.
+            // A virtual thread is waiting for more of the request body, and the task only wakes that thread. Queue the
+            // wakeup, so that the thread resumes when the scheduler next serves this client.
             Runnable whileOpen = whileReachable(task);
             FairScheduler.REQUESTS.resume(client, lastReader, () -> Invocable.invokeNonBlocking(whileOpen));
         } else {

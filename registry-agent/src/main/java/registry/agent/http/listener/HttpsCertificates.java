@@ -13,8 +13,7 @@ import registry.common.tls.TlsFiles;
 final class HttpsCertificates {
     private static final Logger log = LoggerFactory.getLogger(HttpsCertificates.class);
     private static final String RENEWAL_HINT =
-            "correct or replace the TLS files (or fix this host's clock if it is wrong), then run "
-                    + "\"registry reload\"";
+            "correct or replace the TLS files (or fix this host's clock if it is wrong), then run \"registry reload\"";
 
     private final SslContextFactory.Server factory = new SslContextFactory.Server();
     private final String[] weakSuites = factory.getExcludeCipherSuites();

@@ -33,8 +33,7 @@ final class RequestHeaderParser extends HttpParser {
         super(handler, maxHeaderBytes, compliance);
         this.connection = connection;
 
-        // Disable Jetty's header cache. It would allocate 100 KB for each connection that serves
-        // more than one request.
+        // Disable Jetty's header cache. It would allocate 100 KB for each connection that serves more than one request.
         setHeaderCacheSize(0);
     }
 

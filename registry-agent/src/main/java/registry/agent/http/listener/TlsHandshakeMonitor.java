@@ -31,9 +31,8 @@ final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeList
     @Override
     public void handshakeSucceeded(Event event) {
         EndPoint endPoint = event.getEndPoint();
-        // Clear the idle timeout only if it is still the handshake timeout. If the client has too
-        // many connections, the connection limiter has set a different timeout, which must stay in
-        // effect.
+        // Clear the idle timeout only if it is still the handshake timeout. If the client has too many connections, the
+        // connection limiter has set a different timeout, which must stay in effect.
         if (endPoint.getIdleTimeout() == timeoutMillis) {
             endPoint.setIdleTimeout(0);
         }
@@ -57,8 +56,7 @@ final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeList
 
     private static String reason(Throwable failure) {
         return TlsError.NO_CLIENT_CERTIFICATE.matches(failure)
-                ? "the client sent no client certificate, but verify_incoming or "
-                        + "verify_incoming_https requires one"
+                ? "the client sent no client certificate, but verify_incoming or verify_incoming_https requires one"
                 : String.valueOf(failure.getMessage());
     }
 }

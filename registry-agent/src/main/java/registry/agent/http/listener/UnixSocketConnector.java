@@ -62,8 +62,7 @@ final class UnixSocketConnector extends UnixDomainServerConnector {
             throw listenError("the path exists and is not a socket; move the file or choose another path");
         }
         if (isInUse(path)) {
-            throw listenError(
-                    "another process is listening on this socket; stop that process or choose " + "another path");
+            throw listenError("another process is listening on this socket; stop that process or choose another path");
         }
         Files.delete(path);
     }
@@ -85,8 +84,7 @@ final class UnixSocketConnector extends UnixDomainServerConnector {
 
     private static boolean isInUse(Path path) throws IOException {
         try (var channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
-            // Connect without blocking, so that a listener that never accepts cannot delay
-            // startup.
+            // Connect without blocking, so that a listener that never accepts cannot delay startup.
             channel.configureBlocking(false);
             channel.connect(UnixDomainSocketAddress.of(path));
             return true;

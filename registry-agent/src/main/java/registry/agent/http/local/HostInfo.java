@@ -59,9 +59,8 @@ final class HostInfo {
     }
 
     private static Map<String, Object> memory() {
-        // Remove the "Mem" prefix and all underscores, so that the keys match Consul's field names
-        // except for case. For example, MemTotal becomes Total, and Committed_AS becomes
-        // CommittedAS.
+        // Remove the "Mem" prefix and all underscores, so that the keys match Consul's field names except for case. For
+        // example, MemTotal becomes Total, and Committed_AS becomes CommittedAS.
         Map<String, String> info = parsePairs(read("meminfo").replaceAll("(?m)^Mem|_", ""));
         var memory = new LinkedHashMap<String, Object>();
         for (String name : MEMORY_FIELDS.split(" ")) {

@@ -34,8 +34,7 @@ record MonitorRoutes(AgentControl control, String node) {
         UnboundedBody log = out -> {
             var lines = new LogStreamBuffer(json);
             try (Closeable _ = control.tapLog(level.isEmpty() ? "info" : level, json, lines::add)) {
-                // Flush the headers immediately, so that the client knows that the
-                // subscription is active.
+                // Flush the headers immediately, so that the client knows that the subscription is active.
                 out.flush();
                 while (true) {
                     byte[] next = lines.take();
@@ -45,8 +44,7 @@ record MonitorRoutes(AgentControl control, String node) {
                     out.write(next);
                 }
             } catch (InterruptedException e) {
-                // The client has disconnected or the agent is shutting down. End the
-                // response normally.
+                // The client has disconnected or the agent is shutting down. End the response normally.
             }
         };
         return ApiResponse.empty(200).withContentType(ApiResponse.TEXT).withContent(log);

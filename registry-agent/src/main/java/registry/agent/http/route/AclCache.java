@@ -275,9 +275,8 @@ public final class AclCache implements AutoCloseable {
             }
             return cached && authorizer(secret).allows(permission);
         } catch (ApiException | RejectedExecutionException e) {
-            // Deny the permission. This happens if the token is no longer valid or the agent is
-            // shutting down. With the down policy "deny", it also happens if the servers are
-            // unreachable.
+            // Deny the permission. This happens if the token is no longer valid or the agent is shutting down. With the
+            // down policy "deny", it also happens if the servers are unreachable.
             return false;
         }
     }

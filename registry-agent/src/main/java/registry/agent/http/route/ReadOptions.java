@@ -110,9 +110,8 @@ public record ReadOptions(Consistency consistency, Duration maxStale, boolean ca
         }
         try {
             if (text.charAt(0) != '-' && text.charAt(0) != '+') {
-                // The index is an unsigned 64-bit number. Treat any value above Long.MAX_VALUE as
-                // Long.MAX_VALUE. This does not change how the query behaves, because both values
-                // are greater than any Raft index.
+                // The index is an unsigned 64-bit number. Treat any value above Long.MAX_VALUE as Long.MAX_VALUE. This
+                // does not change how the query behaves, because both values are greater than any Raft index.
                 long index = Long.parseUnsignedLong(text);
                 return index < 0 ? Long.MAX_VALUE : index;
             }

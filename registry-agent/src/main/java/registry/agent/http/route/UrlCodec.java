@@ -21,8 +21,7 @@ public final class UrlCodec {
         if (raw.indexOf('%') < 0) {
             return raw;
         }
-        // Reject invalid UTF-8, because replacement characters would map different keys to the
-        // same one.
+        // Reject invalid UTF-8, because replacement characters would map different keys to the same one.
         return decodeUtf8(PercentEncoding.decode(raw), CodingErrorAction.REPORT);
     }
 
@@ -52,8 +51,7 @@ public final class UrlCodec {
     }
 
     public static boolean isPrintable(String text) {
-        // Nearly all paths are ASCII. For those paths, a loop is several times faster than the
-        // regular expression.
+        // Nearly all paths are ASCII. For those paths, a loop is several times faster than the regular expression.
         for (int i = 0; i < text.length(); i++) {
             if (text.charAt(i) < ' ' || text.charAt(i) > '~') {
                 return PRINTABLE.matcher(text).matches();

@@ -51,9 +51,8 @@ record DetectionChecker(Simulation simulation) {
         long silent = now - last;
         String description = "%s marked live node %s as failed, %d ms after its last message"
                 .formatted(observer.machine, subject.machine, silent);
-        // A recent message alone does not prove that the subject is reachable, because the message
-        // may have been queued while the observer was frozen. Therefore also check that the link
-        // works in both directions.
+        // A recent message alone does not prove that the subject is reachable, because the message may have been queued
+        // while the observer was frozen. Therefore also check that the link works in both directions.
         if (silent < RECENT_CONTACT_MILLIS
                 && simulation.canSend(subject.machine, observer.machine)
                 && simulation.canSend(observer.machine, subject.machine)) {

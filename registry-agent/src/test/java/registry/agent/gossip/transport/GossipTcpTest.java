@@ -98,8 +98,7 @@ class GossipTcpTest {
                 sendConnectionHeader(attacker, new IpAddress("10.9.%d.%d".formatted(n / 250, n % 250), 8301));
             }
             await().until(() -> tcp(watcher).getOpenConnections() == 500);
-            // Announce the lengths only now, because doing so starts timeouts that close the
-            // connections.
+            // Announce the lengths only now, because doing so starts timeouts that close the connections.
             for (Socket attacker : attackers) {
                 new DataOutputStream(attacker.getOutputStream()).writeInt(1 << 20);
             }

@@ -28,9 +28,8 @@ class FairEndPointTest {
             var endPoint = new FairEndPoint(accepted, null, key, null, new RoundRobinQueue(_ -> {}), _ -> {});
 
             assertThat(endPoint.fill(BufferUtil.allocate(1))).isEqualTo(1);
-            // Read one byte at a time until fill() returns 0. Input remains available, because the
-            // client has sent 10,000 bytes. A result of 0 therefore means that the connection has
-            // used up its time slice.
+            // Read one byte at a time until fill() returns 0. Input remains available, because the client has sent
+            // 10,000 bytes. A result of 0 therefore means that the connection has used up its time slice.
             await().until(() -> endPoint.fill(BufferUtil.allocate(1)) == 0);
 
             endPoint.onSelected();

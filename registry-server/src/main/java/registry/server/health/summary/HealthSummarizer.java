@@ -82,8 +82,7 @@ final class HealthSummarizer {
                 .filter(member -> !member.metadata().containsKey(MembershipView.AGENT_STOPPED))
                 .map(MembershipView.Peer::name)
                 .collect(Collectors.toSet());
-        // The entries that record dismissals belong to no node, so the caller needs node:read on
-        // "".
+        // The entries that record dismissals belong to no node, so the caller needs node:read on "".
         Predicate<String> mayReportAbsence = name -> caller.allows(Permission.read(Resource.SERVICE, name))
                 && caller.allows(Permission.read(Resource.NODE, ""))
                 && CatalogTable.instancesOf(store.current(), name).isEmpty();
