@@ -30,7 +30,7 @@ final class CheckStatusIT {
             new Row(7, "maintenance", "warning", /* isUsedByHaproxy= */ false));
 
     /** An external node with one service. The service has a passing check and a check with {@code status}. */
-    private record Row(int number, String status, String countsAs, boolean isUsedByHaproxy) {
+    record Row(int number, String status, String countsAs, boolean isUsedByHaproxy) {
         /** Returns the name of both the node and the service. */
         String name() {
             return "db" + number;
