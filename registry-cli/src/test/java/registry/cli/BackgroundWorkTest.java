@@ -162,6 +162,7 @@ class BackgroundWorkTest {
             "RegistryClient",
             "RootHandler",
             "SnapshotEndpoint",
+            "Subprocesses",
             "Survivors",
             "SystemdNotifier",
             "TcpDialer",
