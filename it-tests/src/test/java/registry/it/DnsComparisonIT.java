@@ -1,7 +1,6 @@
 package registry.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.io.IOException;
@@ -169,9 +168,12 @@ final class DnsComparisonIT {
     private void compare(long seed) throws Exception {
         DnsCatalog catalog = DnsCatalog.generate(seed);
         var random = new Random(seed);
-        try (Server ours = start(AgentProcess.agent(), catalog);
-                Server consul = start(consul(), catalog);
-                Server recursor = start(consul().with("domain", DnsCatalog.OUTSIDE_DOMAIN), DnsCatalog.outside())) {
+        try (Server ours = start(AgentProcess.agent());
+                Server consul = start(consul());
+                Server recursor = start(consul().with("domain", DnsCatalog.OUTSIDE_DOMAIN))) {
+            catalog.loadInto(ours.process());
+            catalog.loadInto(consul.process());
+            DnsCatalog.outside().loadInto(recursor.process());
             compareAll(ours, consul, catalog, random, /* marksTruncation= */ false);
             for (Server server : List.of(ours, consul)) {
                 server.process().reconfigure("recursors", List.of("127.0.0.1:" + recursor.dnsPort()));
@@ -183,29 +185,12 @@ final class DnsComparisonIT {
     }
 
     private static AgentProcess.Builder consul() {
-        return AgentProcess.agent()
-                .command(Launcher.consul())
-                .with("disable_update_check", true)
-                .with("performance", Map.of("raft_multiplier", 1));
+        return AgentProcess.agent().command(Launcher.consul());
     }
 
-    private static Server start(AgentProcess.Builder builder, DnsCatalog catalog) throws Exception {
+    private static Server start(AgentProcess.Builder builder) {
         int[] ports = Ports.free(5);
-        AgentProcess agent = builder.ports(ports).prepare();
-        try {
-            await().until(() -> {
-                // Consul exits if a busy host makes it miss its startup deadline.
-                if (!agent.isAlive()) {
-                    agent.spawn();
-                }
-                return agent.isReady();
-            });
-            catalog.loadInto(agent);
-        } catch (Exception | AssertionError e) {
-            agent.close();
-            throw e;
-        }
-        return new Server(agent, ports[1]);
+        return new Server(ComparedAgents.start(builder.ports(ports)), ports[1]);
     }
 
     private void compareAll(Server ours, Server consul, DnsCatalog catalog, Random random, boolean marksTruncation)

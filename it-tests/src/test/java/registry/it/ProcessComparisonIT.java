@@ -53,23 +53,14 @@ final class ProcessComparisonIT {
         Path handler = outputs.resolve("handler");
         String starter = "ulimit -Sn 1000; exec env -i PATH=\"$PATH\" JAVA_HOME=\"$JAVA_HOME\" %s \"$0\" \"$@\""
                 .formatted(VARIABLES);
-        try (AgentProcess agent = AgentProcess.agent()
+        AgentProcess.Builder builder = AgentProcess.agent()
                 .commandPrefix(List.of("sh", "-c", starter))
                 .command(link)
-                .with("disable_update_check", true)
-                .with("performance", Map.of("raft_multiplier", 1))
                 .with("enable_local_script_checks", true)
                 .with("check", Map.of("name", "c", "interval", "1s", "args", probe(check)))
-                .with("watches", List.of(Map.of("type", "nodes", "args", probe(handler))))
-                .prepare()) {
-            await().until(() -> {
-                // Consul exits if a busy host makes it miss its startup deadline.
-                if (!agent.isAlive()) {
-                    agent.spawn();
-                }
-                return Stream.of(check, handler).allMatch(Files::exists);
-            });
-            agent.awaitReady();
+                .with("watches", List.of(Map.of("type", "nodes", "args", probe(handler))));
+        try (AgentProcess _ = ComparedAgents.start(builder)) {
+            await().until(() -> Stream.of(check, handler).allMatch(Files::exists));
             var lines = new ArrayList<>(Files.readAllLines(check));
             lines.addAll(Files.readAllLines(handler));
             return lines;
