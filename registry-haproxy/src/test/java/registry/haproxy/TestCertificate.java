@@ -58,7 +58,8 @@ public final class TestCertificate {
         char[] password = "secret".toCharArray();
         KeyStore keys =
                 KeyStore.getInstance(bundleFile.resolveSibling("store.p12").toFile(), password);
-        var keyManagers = KeyManagerFactory.getInstance("PKIX");
+        // A PKIX key manager decrypts the key for every handshake, which on a busy host exceeds HAProxy's timeouts.
+        var keyManagers = KeyManagerFactory.getInstance("SunX509");
         keyManagers.init(keys, password);
         var trustManagers = TrustManagerFactory.getInstance("PKIX");
         trustManagers.init(keys);
