@@ -2962,7 +2962,9 @@ paths:
                     Permission: {type: string}
                     Name: {type: string}
                     Rule: {type: string, description: An ACL rule that would allow the request.}
-                    Count: {type: integer}
+                    Count:
+                      type: integer
+                      description: How often the permission was found to be missing. One request can be checked several times, and a cached response is not checked again.
                     SecondsAgo: {type: integer}
         '401': {$ref: '#/components/responses/AclDisabled'}
         '403': {$ref: '#/components/responses/AclForbidden'}

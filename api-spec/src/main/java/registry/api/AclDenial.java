@@ -5,7 +5,8 @@ package registry.api;
  *
  * @param permission the missing permission, such as {@code key:write}
  * @param rule a rule that would allow the requests
- * @param count the number of requests, excluding those served from a cache
+ * @param count the number of failed checks; one request can be checked several times, and a cached response is not
+ *     checked again
  * @param secondsAgo the time since the latest request
  */
 public record AclDenial(String accessorId, String permission, String name, String rule, long count, long secondsAgo) {}
