@@ -1,6 +1,7 @@
 package registry.it.docs;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 import static org.awaitility.Awaitility.await;
@@ -178,9 +179,9 @@ final class GuideOperator {
         }
         switch (arguments.substring(0, lastSpace)) {
             case "start", "enable --now" -> start(node, unit);
-            case "stop" -> stopIf(isActive, node);
+            case "stop" -> stopIf(isActive, node, unit);
             case "restart" -> {
-                stopIf(isActive, node);
+                stopIf(isActive, node, unit);
                 start(node, unit);
             }
             case "reload" -> reload(node);
@@ -201,9 +202,15 @@ final class GuideOperator {
         node.spawn();
     }
 
-    private static void stopIf(boolean isActive, Node node) {
+    private static void stopIf(boolean isActive, Node node, String unit) {
         if (isActive) {
-            node.agent().process().destroy();
+            Process process = node.agent().process();
+            process.destroy();
+            if (unit.equals("consul")) {
+                // If Consul 1.7.3 started on a busy host, its startup code can outlive the startup and consume one
+                // signal. A graceful leave takes at most 15 seconds, so a second signal cannot interrupt it.
+                process.onExit().completeOnTimeout(process, 30, SECONDS).join().destroy();
+            }
             node.agent().awaitExit(EXIT_TIMEOUT);
         }
     }
