@@ -323,6 +323,19 @@ public final class MemberTable {
         return conflicts;
     }
 
+    /**
+     * Returns the live members that share their node ID with a live member of a higher incarnation. Unlike
+     * {@link #findConflicts}, this method does not depend on which of their records was stored last.
+     */
+    public List<MemberRecord> refutedCopies() {
+        List<MemberRecord> live = all().stream().filter(MemberRecord::isLive).toList();
+        Map<String, Long> highest = new HashMap<>();
+        live.forEach(member -> highest.merge(member.id(), member.incarnation(), Math::max));
+        return live.stream()
+                .filter(member -> member.incarnation() < highest.getOrDefault(member.id(), 0L))
+                .toList();
+    }
+
     /** Returns the live members other than the given process. */
     public List<MemberRecord> liveExcept(UUID process) {
         List<MemberRecord> live = all();

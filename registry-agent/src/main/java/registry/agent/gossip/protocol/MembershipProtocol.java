@@ -254,6 +254,8 @@ public class MembershipProtocol {
             // Other members send no updates to a node that is still starting, so it has to poll.
             node.sample(1, table.all(), MemberRecord::isLive).forEach(dissemination::compare);
         }
+        // A refuted copy is missing from the tables of its would-be neighbors, so they cannot report its failure.
+        table.refutedCopies().forEach(detector::probeNameHolder);
         reconnect();
         changed |= table.reap(clock.wall());
     }

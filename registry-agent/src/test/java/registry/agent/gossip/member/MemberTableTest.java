@@ -43,6 +43,17 @@ class MemberTableTest {
     }
 
     @Test
+    void copyStaysRefutedAfterItsOwnUpdateUntilTheOriginalFails() {
+        table.merge(record("copy", 1, 1, State.ALIVE, 0), 10);
+        table.merge(record("original", 2, 1, State.ALIVE, 0), 10);
+        table.merge(record("copy", 1, 2, State.ALIVE, 0), 10);
+        assertThat(table.refutedCopies()).map(MemberRecord::name).containsExactly("copy");
+
+        table.merge(record("original", 2, 2, State.FAILED, 9), 10);
+        assertThat(table.refutedCopies()).isEmpty();
+    }
+
+    @Test
     void ignoresFailureOfEarlierIncarnation() {
         table.merge(record(2, State.ALIVE, 6), 10);
         assertThat(table.merge(record(1, State.FAILED, 9), 10)).isFalse();
