@@ -4586,7 +4586,7 @@ components:
         ServiceStates:
           type: array
           items: {$ref: '#/components/schemas/ServiceState'}
-          description: The services that are not healthy, most severe first. The list includes services that are down because they have no instances.
+          description: The services that are not healthy, most severe first. The list includes services that are down because they have no instances, and those whose first registration was rejected.
         ServerStates:
           type: array
           description: The Raft servers that the token can read, sorted by name. Unlike the catalog, this list stays current without a leader.
@@ -4626,6 +4626,7 @@ components:
         Since: {type: [string, 'null'], format: date-time, description: Time at which the problem started. Null if the time is unknown.}
         Dismissible: {type: boolean, description: 'Whether `PUT /v1/health/dismiss/{id}` can end the problem. Always `false` without a leader.'}
         Services: {type: array, items: {type: string}, description: Names of the affected services.}
+        Nodes: {type: array, items: {type: string}, description: Names of the nodes that the problem involves and that the token can read.}
         Causes: {type: array, items: {$ref: '#/components/schemas/HealthCause'}, description: 'The failing checks, up to a maximum of five.'}
         Symptoms:
           type: array

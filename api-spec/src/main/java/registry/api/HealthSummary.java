@@ -3,9 +3,11 @@ package registry.api;
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonValue;
 import java.time.Instant;
+import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.LowercaseEnums;
 
@@ -214,6 +216,7 @@ public record HealthSummary(
      * @param detail the explanation that follows the title, or an empty string
      * @param since when the problem started, or null if unknown
      * @param services the names of the affected services
+     * @param nodes the names of the nodes that the problem involves, including those that its texts abbreviate
      * @param causes the failing checks, as in {@link ServiceState#causes}
      * @param symptoms the outages and risks of the problem. Empty for planned work, such as maintenance.
      */
@@ -229,6 +232,7 @@ public record HealthSummary(
             @Nullable Instant since,
             boolean dismissible,
             List<String> services,
+            List<String> nodes,
             List<Cause> causes,
             List<Symptom> symptoms) {
         public Problem {
@@ -255,6 +259,9 @@ public record HealthSummary(
                             /* since= */ null,
                             kind.isDismissible(),
                             /* services= */ List.of(),
+                            /* nodes= */ name.isEmpty() || kind.subject() == Subject.SERVICE
+                                    ? List.of()
+                                    : List.of(name),
                             /* causes= */ List.of(),
                             /* symptoms= */ List.of())
                     .withId(id);
@@ -262,27 +269,32 @@ public record HealthSummary(
 
         /** Returns a copy with another ID, whose only symptom is a risk with that ID. */
         public Problem withId(String id) {
-            return copy(id, advice, since, services, causes, List.of(Symptom.risk(subject, name, id)));
+            return copy(id, advice, since, services, nodes, causes, List.of(Symptom.risk(subject, name, id)));
         }
 
         public Problem withAdvice(List<Advice> advice) {
-            return copy(id, advice, since, services, causes, symptoms);
+            return copy(id, advice, since, services, nodes, causes, symptoms);
         }
 
         public Problem withSince(@Nullable Instant since) {
-            return copy(id, advice, since, services, causes, symptoms);
+            return copy(id, advice, since, services, nodes, causes, symptoms);
         }
 
         public Problem withServices(List<String> services) {
-            return copy(id, advice, since, services, causes, symptoms);
+            return copy(id, advice, since, services, nodes, causes, symptoms);
+        }
+
+        /** Returns a copy that involves the given nodes, sorted and without duplicates. */
+        public Problem withNodes(Collection<String> nodes) {
+            return copy(id, advice, since, services, List.copyOf(new TreeSet<>(nodes)), causes, symptoms);
         }
 
         public Problem withCauses(List<Cause> causes) {
-            return copy(id, advice, since, services, causes, symptoms);
+            return copy(id, advice, since, services, nodes, causes, symptoms);
         }
 
         public Problem withSymptoms(List<Symptom> symptoms) {
-            return copy(id, advice, since, services, causes, symptoms);
+            return copy(id, advice, since, services, nodes, causes, symptoms);
         }
 
         private Problem copy(
@@ -290,6 +302,7 @@ public record HealthSummary(
                 List<Advice> advice,
                 @Nullable Instant since,
                 List<String> services,
+                List<String> nodes,
                 List<Cause> causes,
                 List<Symptom> symptoms) {
             return new Problem(
@@ -304,6 +317,7 @@ public record HealthSummary(
                     since,
                     dismissible,
                     services,
+                    nodes,
                     causes,
                     symptoms);
         }

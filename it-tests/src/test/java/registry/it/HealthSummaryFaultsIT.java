@@ -236,6 +236,10 @@ final class HealthSummaryFaultsIT {
             browser.type("root");
             browser.press("Enter");
             browser.awaitText("h1", "Failed to register service web on n1");
+            browser.click(".problem a", "Failed to register");
+            browser.awaitText("main", "registry why web");
+            browser.awaitText("h1 .status", "Warning");
+            browser.awaitText(".problem", "permission denied");
             await().untilAsserted(() ->
                     assertThat(withAcls.cli("status", "-token=root").all()).contains("web on n1: permission denied"));
         }

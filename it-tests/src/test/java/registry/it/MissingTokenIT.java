@@ -7,7 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Tests that {@code registry status} reports a missing token until its advice is followed. */
+/** Tests that {@code registry status} and {@code registry why} report a missing token until its advice is followed. */
 final class MissingTokenIT {
     private static final String ROOT = "root";
     private static final String PASSING = "/v1/health/service/web?passing";
@@ -34,16 +34,24 @@ final class MissingTokenIT {
             String accessor = registerWithNewToken(client);
             assertThat(server.send("DELETE", "/v1/acl/token/" + accessor, "").isOk())
                     .isTrue();
-            client.put("/v1/agent/service/maintenance/web?enable=true", "");
+            client.put("/v1/agent/service/maintenance/Blue?enable=true", "");
             assertThat(awaitStatus(client, "Failed to register service web on c1"))
                     .contains("register the service again");
             assertThat(server.getJson(PASSING)).hasSize(1);
+            for (String name : List.of("web", "c1")) {
+                Launcher.Result why = client.cli("why", name, "-token=" + ROOT);
+                assertThat(why.out())
+                        .contains("web on c1", "register the service again")
+                        .doesNotContain("is healthy");
+                assertThat(why.exit()).isEqualTo(1);
+            }
 
             registerWithNewToken(client);
             awaitNoRejection(client);
             assertThat(server.getJson(PASSING)).isEmpty();
-            client.put("/v1/agent/service/maintenance/web?enable=false", "");
+            client.put("/v1/agent/service/maintenance/Blue?enable=false", "");
             await().until(() -> server.getJson(PASSING).size() == 1);
+            await().until(() -> client.cli("why", "web", "-token=" + ROOT).exit() == 0);
         }
     }
 
@@ -59,7 +67,8 @@ final class MissingTokenIT {
     private static String registerWithNewToken(AgentProcess agent) throws Exception {
         JsonNode token = agent.putJson("/v1/acl/token", "{\"ServiceIdentities\": [{\"ServiceName\": \"web\"}]}");
         String secret = token.path("SecretID").asText();
-        var response = agent.sendAs(secret, "PUT", "/v1/agent/service/register", "{\"Name\": \"web\"}");
+        var response =
+                agent.sendAs(secret, "PUT", "/v1/agent/service/register", "{\"ID\": \"Blue\", \"Name\": \"web\"}");
         assertThat(response.isOk()).isTrue();
         return token.path("AccessorID").asText();
     }

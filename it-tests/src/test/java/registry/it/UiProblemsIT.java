@@ -82,7 +82,9 @@ final class UiProblemsIT {
         replaceSummary(summary(true, problems));
 
         assertCards("#/", problems);
-        assertCards("#/nodes/n1", withSubject(problems, Subject.NODE));
+        assertCards(
+                "#/nodes/n1",
+                problems.stream().filter(each -> each.nodes().contains(NAME)).toList());
         assertCards("#/haproxy", withSubject(problems, Subject.HAPROXY));
         assertCards("#/cluster", withSubject(problems, Subject.SERVERS));
         assertCards("#/services/n1", hasOptionalFields ? problems : List.of());
@@ -91,6 +93,19 @@ final class UiProblemsIT {
             browser.awaitText("[aria-label=Nodes]", problem.title());
         }
         agent.putJson("/v1/txn", "[{\"KV\": {\"Verb\": \"delete-tree\", \"Key\": \"registry-haproxy/\"}}]");
+    }
+
+    @Test
+    void nodeIsNotPassingWhileItsRegistrationIsRejected() {
+        var problems = List.of(Problem.of(Kind.REGISTRATION_FAILED, State.DEGRADED, "", "Rejected", "denied")
+                .withNodes(List.of(NAME)));
+        replaceSummary(summary(true, problems));
+
+        assertCards("#/nodes/n1", problems);
+        browser.awaitText("h1 .status", "Warning");
+        assertCards("#/nodes/other", List.of());
+        browser.click("header a", "Nodes");
+        browser.awaitText("tr:has(.warning)", "Rejected");
     }
 
     @Test
@@ -256,6 +271,7 @@ final class UiProblemsIT {
         var cause = new Cause(NAME, "disk", "Disk", "critical", null, "full", 0, List.of(NAME));
         return problem.withSince(Instant.now())
                 .withServices(List.of(NAME, "healthy"))
+                .withNodes(List.of(NAME))
                 .withCauses(List.of(cause))
                 .withAdvice(List.of(new Advice("Look: here", "ls 'a. b'"), new Advice("Wait", "")));
     }

@@ -15,9 +15,10 @@ class WhyNodeTest {
     private static final String SUMMARY = """
             {"State":"down","Leader":true,"Complete":true,
              "Problems":[
-              {"Subject":"node","Name":"gone","State":"down","Title":"Node gone has left","Services":["db"]},
+              {"Subject":"node","Name":"gone","State":"down","Title":"Node gone has left","Services":["db"],
+               "Nodes":["gone"]},
               {"Subject":"service","Name":"web","State":"degraded","Title":"web is degraded",
-               "Services":["web"],"Causes":[{"Node":"app1"}]}],
+               "Services":["web"],"Nodes":["app1","app2"],"Causes":[{"Node":"app1"}]}],
              "ServiceStates":[{"Name":"db","State":"down","Title":"db is down"},
                               {"Name":"web","State":"degraded","Title":"web is degraded"}]}
             """;
@@ -36,11 +37,7 @@ class WhyNodeTest {
                 .on(
                         "GET /v1/internal/ui/node/db?stale=",
                         200,
-                        "{\"Services\":[],\"Checks\":[{\"Status\":\"passing\"}]}")
-                .on(
-                        "GET /v1/internal/ui/node/app2?stale=",
-                        200,
-                        "{\"Checks\":[{\"ServiceName\":\"web\",\"Status\":\"critical\"}]}");
+                        "{\"Services\":[],\"Checks\":[{\"Status\":\"passing\"}]}");
     }
 
     @ParameterizedTest
@@ -68,7 +65,8 @@ class WhyNodeTest {
     void showsProblemOfServersOnlyForFailedServer(String name, String status, int code, String text) {
         String summary = """
                 {"State":"degraded","Leader":true,"Complete":true,"Problems":[
-                 {"ID":"servers","Subject":"servers","Name":"","State":"degraded","Title":"Server s1 is unreachable"}]}
+                 {"ID":"servers","Subject":"servers","Name":"","State":"degraded","Title":"Server s1 is unreachable",
+                  "Nodes":["s1"]}]}
                 """;
         String node = """
                 {"Services":[{"Service":"consul"}],"Checks":[{"CheckID":"serfHealth","Status":"%s"}]}

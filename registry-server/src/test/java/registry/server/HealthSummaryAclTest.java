@@ -3,8 +3,11 @@ package registry.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -125,6 +128,49 @@ class HealthSummaryAclTest {
         for (String rules : PermissionProbes.insufficient(required).values()) {
             assertThat(summaryWith(rules)).doesNotContain(name);
         }
+    }
+
+    /** Gossip has the instance's ID in lowercase, and at most 200 characters of it. */
+    @ParameterizedTest
+    @CsvSource({"node3, Blue, 1", "node3, Blue, 60", "node2, Billing, 1"})
+    void authorizesRejectionByNameOfItsService(String node, String idPart, int repetitions) {
+        String id = idPart.repeat(repetitions);
+        String instance = """
+                {"Node": "node3", "Address": "x", "Service": {"ID": "%s", "Service": "Billing"}}
+                """.formatted(id);
+        TestServer.write(
+                test.server,
+                ServerRequest.of(TestRoutes.named("PUT /v1/catalog/register"))
+                        .withBody(instance.getBytes(StandardCharsets.UTF_8))
+                        .withToken(PermissionProbes.ALL));
+        String gossipedId = "%.200s".formatted(id.toLowerCase(Locale.ROOT));
+        var metadata = Map.of(MembershipView.REJECTED_SERVICE_PREFIX + gossipedId, "no");
+        test.members.put(node, "10.0.0.1", 0, MembershipView.State.ALIVE, "", metadata);
+        List<String> required = List.of("node:" + node + ":read", "service:Billing:read");
+
+        for (String rules : PermissionProbes.sufficient(required)) {
+            assertThat(summaryWith(rules))
+                    .contains("Failed to register service Billing on " + node, "Billing is degraded");
+        }
+        for (String rules : PermissionProbes.insufficient(required).values()) {
+            assertThat(summaryWith(rules)).doesNotContain("Billing", gossipedId, "registration");
+        }
+    }
+
+    @Test
+    void listsNodeOfHaproxyOnlyToTokenThatCanReadIt() {
+        String report = """
+                {"node": "node2", "reportedAt": "%s", "stopped": true, "serving": true}
+                """.formatted(Instant.now().minusSeconds(600));
+        TestServer.write(
+                test.server,
+                ServerRequest.of(TestRoutes.named("PUT /v1/kv/"), "registry-haproxy/node2/data")
+                        .withBody(report.getBytes(StandardCharsets.UTF_8))
+                        .withToken(PermissionProbes.ALL));
+
+        String listed = "\"Nodes\":[\"node2\"]";
+        assertThat(summary("")).contains(listed);
+        assertThat(summary("node \"node2\" { policy = \"deny\" }")).doesNotContain(listed);
     }
 
     private String summaryWith(String rules) {

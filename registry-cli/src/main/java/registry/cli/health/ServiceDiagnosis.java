@@ -167,7 +167,9 @@ record ServiceDiagnosis(
         if (!summary.complete()) {
             return "no instances found; your token may lack permission to read them";
         }
-        return serviceChanges.isEmpty() ? "no service or node has this name" : "no instances are registered";
+        boolean isUnknown = serviceChanges.isEmpty()
+                && problems().stream().allMatch(each -> each.services().isEmpty());
+        return isUnknown ? "no service or node has this name" : "no instances are registered";
     }
 
     /**

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import registry.api.duration.GoDuration;
 import registry.common.identity.ClusterNotes.Server;
 
@@ -221,15 +222,22 @@ public record ServerStatus(
         return !empty.raftId().equals(voter.raftId()) && empty.name().equalsIgnoreCase(voter.name());
     }
 
+    /** Returns the names of the voters that the server knows. */
+    public List<String> voterNames() {
+        return voters().flatMap(Optional::stream).map(Server::name).toList();
+    }
+
+    private Stream<Optional<Server>> voters() {
+        return raft.voters().stream().map(id -> id.equals(raftId()) ? Optional.of(server) : notes.server(id));
+    }
+
     /**
      * Describes the server's cluster so that an operator can choose between clusters.
      *
      * @param mayName tests whether the reader may see a node's name and address
      */
     public String describeCluster(Instant now, Predicate<String> mayName) {
-        String voters = raft.voters().stream()
-                .map(id -> id.equals(raftId()) ? Optional.of(server) : notes.server(id))
-                .map(known -> known.filter(voter -> mayName.test(voter.name()))
+        String voters = voters().map(known -> known.filter(voter -> mayName.test(voter.name()))
                         .map(voter -> voter.name() + " at " + voter.address())
                         .orElse("(unknown)"))
                 .sorted()

@@ -36,10 +36,11 @@ const GUIDES = {
     haproxy_out_of_sync: 'guides/troubleshooting.md#haproxy-is-out-of-sync',
 };
 
-function subjectHref({Subject, Name: name}) {
+function subjectHref({Subject, Name: name, Services}) {
     switch (Subject) {
         case 'service':
-            return name ? serviceHref(name) : '#/services';
+            // A rejected registration has no name, and a rejected node has no service either.
+            return name || Services.length > 0 ? serviceHref(name || Services[0]) : '#/nodes';
         case 'node':
             return name ? nodeHref(name) : '#/nodes';
         case 'haproxy':

@@ -22,6 +22,28 @@ export const problemsOf = (subject, node) =>
 export const problemsAbout = subject =>
     allProblems().filter(problem => problem.Subject === subject);
 
+export const problemsInvolving = node => allProblems()
+    .filter(problem => problem.Nodes?.some(name => name.toLowerCase() === node.toLowerCase()));
+
+const problemsByNode = new WeakMap();
+
+/**
+ * Returns the problems that determine the status of each node, by name. These exclude the problems
+ * of a single service or HAProxy, and unavailable servers, which have a {@link serverState}.
+ */
+export function nodeProblems() {
+    const problems = allProblems();
+    if (!problemsByNode.has(problems)) {
+        const byNode = new Map();
+        const counts = ({ID, Subject, Name}) => Subject === 'node' || (!Name && ID !== 'servers');
+        for (const problem of problems.filter(counts)) {
+            problem.Nodes?.forEach(node => byNode.set(node, [...byNode.get(node) ?? [], problem]));
+        }
+        problemsByNode.set(problems, byNode);
+    }
+    return problemsByNode.get(problems);
+}
+
 export const affects = (problem, service) => service === SERVERS_SERVICE
     ? problem.Subject === 'servers'
     : problem.Services?.some(name => serviceKey(name) === serviceKey(service));
@@ -86,7 +108,7 @@ const serverStatus = node => serverState(node)?.Problem ? 'critical' : 'passing'
 
 /** Returns the status of a node, given its node checks. Passing checks may be omitted. */
 export const nodeStatus = (name, checks) => confirmed(mostUrgent(
-    [combinedStatus(checks), worstStatus(problemsOf('node', name)), serverStatus(name)],
+    [combinedStatus(checks), worstStatus(nodeProblems().get(name) ?? []), serverStatus(name)],
 ));
 
 /** Returns the status of an instance, given its own checks and those of its node. */

@@ -5,7 +5,7 @@ import {limitPassingDurations} from '../lib/history.js';
 import {html} from '../lib/html.js';
 import {SERF_HEALTH} from '../lib/status.js';
 import {hasNoLeader, query} from '../lib/store.js';
-import {nodeStatus, problemsOf, serverState} from '../lib/summary.js';
+import {nodeProblems, nodeStatus, problemsInvolving, serverState} from '../lib/summary.js';
 import {Action} from '../components/action.js';
 import {RecentChanges} from '../components/change-list.js';
 import {CheckList, LOCAL_AGENT, MaintenanceAction} from '../components/checks.js';
@@ -32,11 +32,11 @@ function Node({params: [name], search}) {
     const history = query(nodeHistoryPath(name));
     const node = result.data;
     const checks = node?.Checks.filter(check => !check.ServiceID);
-    const problems = problemsOf('node', name);
+    const problems = problemsInvolving(name);
     const status = nodeStatus(name, checks ?? []);
     const serverProblem = serverState(name)?.Problem;
     return html`
-        <${PageHeader} title=${name} status=${(node || problems.length > 0) && status}
+        <${PageHeader} title=${name} status=${(node || nodeProblems().has(name)) && status}
             subtitle=${serverProblem && html`<${Name} text=${serverProblem}/>`}
             breadcrumbs=${[html`<a href="#/nodes">Nodes</a>`]}>
             ${node && html`

@@ -5,7 +5,7 @@ import {html} from '../lib/html.js';
 import {matches, metaTerms} from '../lib/search.js';
 import {checkOutput} from '../lib/status.js';
 import {hasNoLeader, query} from '../lib/store.js';
-import {confirmed, nodeStatus, problemsAbout, serverState, serverStates} from '../lib/summary.js';
+import {confirmed, nodeProblems, nodeStatus, serverState, serverStates} from '../lib/summary.js';
 import {ListResult, PageHeader} from '../components/page.js';
 import {StatusFilter} from '../components/status.js';
 import {statusColumn, Table} from '../components/table.js';
@@ -36,7 +36,7 @@ export const nodesPage = {
  * page must watch {@link FAILING_NODE_CHECKS}.
  */
 export function unhealthyNodes() {
-    const problemsByNode = Map.groupBy(problemsAbout('node'), problem => problem.Name);
+    const problemsByNode = nodeProblems();
     const checksByNode = Map.groupBy(query(FAILING_NODE_CHECKS).data ?? [], check => check.Node);
     const servers = serverStates().filter(server => server.Problem).map(server => server.Name);
     return new Map([...problemsByNode.keys(), ...checksByNode.keys(), ...servers].map(name => {

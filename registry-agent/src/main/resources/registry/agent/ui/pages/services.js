@@ -25,14 +25,14 @@ export const servicesPage = {
         <//>`,
 };
 
-/** Returns the catalog's services, and the services that are down because they disappeared. */
+/** Returns the catalog's services, and those that have disappeared or were rejected. */
 function allServices() {
     const result = query(SERVICES);
     const registered = new Set(result.data?.map(service => serviceKey(service.Name)));
-    const disappeared = serviceStates()
+    const missing = serviceStates()
         .filter(state => state.Instances === 0 && !registered.has(serviceKey(state.Name)))
         .map(({Name}) => ({Name, InstanceCount: 0, Nodes: []}));
-    return result.data ? {...result, data: [...result.data, ...disappeared]} : result;
+    return result.data ? {...result, data: [...result.data, ...missing]} : result;
 }
 
 /** Returns the rows for {@link ServiceTable}. The page must watch {@link SERVICES}. */

@@ -14,6 +14,7 @@ import java.util.TreeMap;
 import java.util.function.BinaryOperator;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
@@ -55,6 +56,7 @@ public final class ClusterFindings {
             String detail = "the servers of the other cluster are %s.%s"
                     .formatted(names(servers, caller), compare(visible, mayName, now));
             problems.add(Problem.of(Kind.FOREIGN_SERVERS, State.DOWN, "", "Two clusters share this gossip pool", detail)
+                    .withNodes(nodes(servers, visible, mayName))
                     .withAdvice(List.of(
                             new Advice(
                                     "Decide which cluster to keep, and save a snapshot of both",
@@ -81,7 +83,8 @@ public final class ClusterFindings {
                                 "",
                                 "Server " + name + " is waiting for an operator",
                                 status.problem())
-                        .withId("server_waiting:" + name));
+                        .withId("server_waiting:" + name)
+                        .withNodes(List.of(name)));
             }
         }
         aclMismatch(statuses, mayName).ifPresent(problems::add);
@@ -93,6 +96,7 @@ public final class ClusterFindings {
                             "",
                             "Some client agents belong to another cluster",
                             names(clients, caller))
+                    .withNodes(nodes(clients, List.of(), mayName))
                     .withAdvice(List.of(new Advice(
                             "An agent whose servers are gone moves within a minute if this cluster is at its join addresses. To move any other agent, set its retry_join to this cluster's servers and restart it",
                             ""))));
@@ -116,6 +120,7 @@ public final class ClusterFindings {
                 "");
         return Optional.of(Problem.of(Kind.FOREIGN_SERVERS, State.DOWN, "", "The cluster has two histories", detail)
                 .withId("foreign_servers:history")
+                .withNodes(nodes(List.of(), List.of(statuses.getFirst(), others.getFirst()), mayName))
                 .withAdvice(List.of(advice)));
     }
 
@@ -172,6 +177,10 @@ public final class ClusterFindings {
                         "",
                         "The servers have different ACL settings",
                         detail.toString())
+                .withNodes(namesBySetting.values().stream()
+                        .flatMap(List::stream)
+                        .filter(mayName)
+                        .toList())
                 .withAdvice(List.of(advice)));
     }
 
@@ -197,6 +206,13 @@ public final class ClusterFindings {
                                 + status.describeCluster(now, mayName)
                                 + ".")
                 .collect(Collectors.joining());
+    }
+
+    private static List<String> nodes(List<Peer> members, List<ServerStatus> clusters, Predicate<String> mayName) {
+        return Stream.concat(
+                        members.stream().map(Peer::name), clusters.stream().flatMap(each -> each.voterNames().stream()))
+                .filter(mayName)
+                .toList();
     }
 
     private static String names(List<Peer> members, Authorizer caller) {

@@ -122,8 +122,9 @@ final class HealthEvaluator {
      *
      * @param otherProblems problems from other sources, such as gossip and ACL replication
      */
-    HealthSummary evaluate(List<Problem> otherProblems) {
+    HealthSummary evaluate(List<Problem> otherProblems, RejectedRegistrations rejections) {
         List<Problem> problems = new ArrayList<>(otherProblems);
+        problems.addAll(rejections.problems());
         Map<String, NodeImpact> impacts = impactsOnServices();
         balancers.skippedReports().ifPresent(problems::add);
         for (LoadBalancer balancer : balancers.all()) {
@@ -177,8 +178,7 @@ final class HealthEvaluator {
         Set<String> ids = new HashSet<>();
         problems.removeIf(problem -> !ids.add(problem.id()));
 
-        List<ServiceState> states = services.values().stream()
-                .map(ServiceEvaluator.Service::health)
+        List<ServiceState> states = rejections.applyTo(services.values()).stream()
                 .filter(each -> each.state() != HEALTHY || each.name().equalsIgnoreCase(requestedService))
                 .map(unreachable::backdate)
                 .sorted(Comparator.comparing(ServiceState::state))
@@ -257,6 +257,7 @@ final class HealthEvaluator {
                 .withAdvice(advice)
                 .withSince(health.since())
                 .withServices(List.of(health.name()))
+                .withNodes(service.nodes())
                 .withCauses(health.causes())
                 .withSymptoms(service.symptoms()));
     }

@@ -67,7 +67,8 @@ final class HealthMessages {
                         .toList()
                 : problems.stream()
                         .filter(each -> each.state() == worst.state() && each.subject() == Subject.SERVICE)
-                        .flatMap(each -> each.services().stream())
+                        .map(Problem::name)
+                        .filter(name -> !name.isEmpty())
                         .toList();
         return worst.subject() == Subject.SERVERS || names.isEmpty()
                 ? worst.title()

@@ -109,14 +109,23 @@ final class HealthSummarizer {
         List<MembershipView.Peer> all = members.all();
         List<Problem> problems = new ArrayList<>(otherProblems.get());
         var cluster = new ClusterMembers(consensus);
-        problems.addAll(MemberFindings.of(
-                all.stream().filter(member -> !cluster.isForeign(member)).toList(), caller, now));
+        List<MembershipView.Peer> own =
+                all.stream().filter(member -> !cluster.isForeign(member)).toList();
+        problems.addAll(MemberFindings.of(own, caller, now));
         problems.addAll(ClusterFindings.of(cluster.foreign(all), consensus.statuses(), caller, now));
         HeapProblem.of(heapAdmission.pressure(), caller).ifPresent(problems::add);
-        HealthSummary summary = evaluator.evaluate(problems);
+        HealthSummary summary = evaluator.evaluate(problems, RejectedRegistrations.of(own, store.current(), caller));
+        summary.problems().replaceAll(each -> withReadableNodes(each, caller));
         Map<String, @Nullable Instant> times = firstSeen;
         summary.problems().replaceAll(each -> each.since() == null ? each.withSince(times.get(key(each))) : each);
         return summary.withServerStates(ServerStates.of(consensus.peers(), evaluator.servers(), all, caller));
+    }
+
+    /** The status reports of HAProxy can name nodes that the caller may not read. */
+    private static Problem withReadableNodes(Problem problem, Authorizer caller) {
+        return problem.withNodes(problem.nodes().stream()
+                .filter(node -> caller.allows(Permission.read(Resource.NODE, node)))
+                .toList());
     }
 
     private static String key(Problem problem) {

@@ -55,6 +55,6 @@ final class HeapProblem {
                                 "A server is running out of memory",
                                 usage + ", and new keys will be rejected above 62.5%")
                         .withSymptoms(List.of(RISK));
-        return Optional.of(problem.withAdvice(advice));
+        return Optional.of(problem.withAdvice(advice).withNodes(names));
     }
 }

@@ -33,6 +33,7 @@ final class LeaderlessAdvice {
                 problem.since(),
                 /* dismissible= */ false,
                 problem.services(),
+                problem.nodes(),
                 problem.causes(),
                 problem.symptoms());
     }

@@ -111,7 +111,9 @@ record LoadBalancer(
                         .formatted(
                                 HealthMessages.count(instances.size(), "instance"),
                                 HealthMessages.joinNames(instances));
-        return reportedError(DEGRADED, effect).withServices(List.copyOf(services));
+        return reportedError(DEGRADED, effect)
+                .withServices(List.copyOf(services))
+                .withNodes(involvedNodes(report.services(), each -> each.state() == ServerState.MISSING));
     }
 
     private Problem reportedError(HealthSummary.State state, String effect) {
@@ -340,7 +342,23 @@ record LoadBalancer(
             details.add(backend.displayName() + HealthMessages.firstDifference(relevant));
         }
         return Optional.of(problem(kind, state, predicate, HealthMessages.joinNames(details))
+                .withNodes(involvedNodes(backends, isRelevant))
                 .withServices(backends.stream().map(Backend::service).distinct().toList()));
+    }
+
+    /** Returns this HAProxy's node, and the nodes in this datacenter whose instances have a relevant difference. */
+    List<String> involvedNodes(List<Backend> backends, Predicate<Difference> isRelevant) {
+        return involvedNodes(backends.stream()
+                .filter(Backend::isLocal)
+                .flatMap(backend -> backend.differences().stream())
+                .filter(isRelevant)
+                .map(Difference::server));
+    }
+
+    /** Returns this HAProxy's node, and the nodes of the servers whose names have the form {@code NODE/ID}. */
+    List<String> involvedNodes(Stream<String> servers) {
+        Stream<String> nodes = servers.filter(name -> name.contains("/")).map(name -> name.split("/", 2)[0]);
+        return Stream.concat(Stream.of(node()), nodes).toList();
     }
 
     private Problem problem(Kind kind, HealthSummary.State state, String predicate, String detail) {

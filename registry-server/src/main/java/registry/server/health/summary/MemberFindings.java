@@ -7,17 +7,13 @@ import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.stream.Stream;
-import registry.api.ErrorTexts;
 import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.State;
-import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Symptom;
 import registry.common.acl.Authorizer;
 import registry.common.acl.Permission;
@@ -26,8 +22,8 @@ import registry.common.identity.MembershipView;
 import registry.common.identity.MembershipView.Peer;
 
 /**
- * The problems that agents report through gossip: expiring certificates, failed registrations, and host warnings. They
- * are listed in the health summary.
+ * The problems that agents report through gossip: expiring certificates and host warnings. They are listed in the
+ * health summary.
  */
 final class MemberFindings {
     /**
@@ -50,20 +46,23 @@ final class MemberFindings {
 
     private record Expiry(String node, Instant warnAt, Instant expiresAt) {}
 
-    /**
-     * Returns the problems that members report through gossip. Omits the problems of nodes and services that the caller
-     * may not read. Failed members are included, because a failure ends none of their problems, and their last report
-     * may explain it.
-     */
+    /** Returns the problems of the members that the caller may read. */
     static List<Problem> of(List<Peer> members, Authorizer caller, Instant now) {
-        List<Peer> present = members.stream()
+        List<Peer> present = present(members);
+        List<Problem> problems = new ArrayList<>(certificates(present, caller, now));
+        problems.addAll(warnings(present, caller));
+        return problems;
+    }
+
+    /**
+     * Returns the members whose reports count. Failed members are included, because a failure ends none of their
+     * problems, and their last report may explain it.
+     */
+    static List<Peer> present(List<Peer> members) {
+        return members.stream()
                 .filter(each ->
                         each.state() == MembershipView.State.ALIVE || each.state() == MembershipView.State.FAILED)
                 .toList();
-        List<Problem> problems = new ArrayList<>(certificates(present, caller, now));
-        problems.addAll(failedRegistrations(present, caller));
-        problems.addAll(warnings(present, caller));
-        return problems;
     }
 
     private static List<Problem> certificates(List<Peer> members, Authorizer caller, Instant now) {
@@ -110,6 +109,7 @@ final class MemberFindings {
                         RELOAD_MIGRATED_HOST);
         Problem problem = Problem.of(Kind.CERTIFICATE_EXPIRY, State.DEGRADED, "", title, detail)
                 .withId("certificate_expiry:" + (isCa ? "ca" : "agent"))
+                .withNodes(due.stream().map(Expiry::node).toList())
                 .withAdvice(advice);
         if (expired.isEmpty()) {
             return problem.withSince(due.getFirst().warnAt());
@@ -143,41 +143,6 @@ final class MemberFindings {
         } catch (DateTimeException notPublished) {
             return Stream.of();
         }
-    }
-
-    private static List<Problem> failedRegistrations(List<Peer> members, Authorizer caller) {
-        List<Problem> problems = new ArrayList<>();
-        Map<List<String>, List<String>> nodesByFailure = new LinkedHashMap<>();
-        for (Peer member : members) {
-            member.metadata().forEach((key, reason) -> {
-                String service = key.replaceFirst("^" + MembershipView.REJECTED_SERVICE_PREFIX, "");
-                if (key.startsWith(MembershipView.REJECTED_SERVICE_PREFIX)
-                        && caller.allows(Permission.read(Resource.NODE, member.name()))
-                        && (service.isEmpty() || caller.allows(Permission.read(Resource.SERVICE, service)))) {
-                    nodesByFailure
-                            .computeIfAbsent(List.of(service, reason), _ -> new ArrayList<>())
-                            .add(member.name());
-                }
-            });
-        }
-        nodesByFailure.forEach((failure, nodes) -> {
-            String service = failure.getFirst();
-            String subject = service.isEmpty() ? nodes.size() == 1 ? "node" : "nodes" : "service " + service + " on";
-            String title = "Failed to register %s %s".formatted(subject, HealthMessages.joinNames(nodes));
-            // The symptom omits the reason, because a new reason is no recovery.
-            String id = "registration_failed:" + service;
-            problems.add(Problem.of(Kind.REGISTRATION_FAILED, State.DEGRADED, "", title, failure.getLast())
-                    .withId("%s:%08x".formatted(id, failure.getLast().hashCode()))
-                    .withAdvice(registrationAdvice(failure.getLast()))
-                    .withSymptoms(List.of(Symptom.risk(Subject.SERVICE, "", id))));
-        });
-        return problems;
-    }
-
-    private static List<Advice> registrationAdvice(String reason) {
-        String text = "If you replaced the host, stop the old one before force-leave, "
-                + "and again if it returns. To see the address of the rejected host";
-        return ErrorTexts.reportsReservedName(reason) ? List.of(new Advice(text, "registry members")) : List.of();
     }
 
     private static List<Problem> warnings(List<Peer> members, Authorizer caller) {

@@ -52,7 +52,10 @@ final class ServerProblems {
                         .map(name -> Symptom.risk(Subject.NODE, name, HealthCheck.SERF_HEALTH))
                         .toList()
                 : List.of(Symptom.outage(Subject.SERVERS, ""));
-        return problem.withId(ID).withSince(since).withSymptoms(symptoms);
+        return problem.withId(ID)
+                .withNodes(servers.unavailableNames())
+                .withSince(since)
+                .withSymptoms(symptoms);
     }
 
     private static Problem noLeader(String detail) {

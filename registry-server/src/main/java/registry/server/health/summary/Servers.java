@@ -1,6 +1,7 @@
 package registry.server.health.summary;
 
 import java.time.Instant;
+import java.util.List;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -15,12 +16,21 @@ import java.util.function.Predicate;
  * @param disconnected the addresses of live voters to which this server has no connection
  */
 record Servers(boolean hasLeader, int voters, SortedMap<String, Absent> unavailable, SortedSet<String> disconnected) {
+    private static final String HIDDEN_PREFIX = "(hidden ";
+
     /** Returns a copy with placeholders for the unavailable voters that may not be named. */
     Servers naming(Predicate<String> mayName) {
         var named = new TreeMap<String, Absent>();
-        unavailable.forEach(
-                (name, absent) -> named.put(mayName.test(name) ? name : "(hidden " + (named.size() + 1) + ")", absent));
+        unavailable.forEach((name, absent) ->
+                named.put(mayName.test(name) ? name : HIDDEN_PREFIX + (named.size() + 1) + ")", absent));
         return new Servers(hasLeader, voters, named, disconnected);
+    }
+
+    /** Returns the names of the unavailable voters, without placeholders. */
+    List<String> unavailableNames() {
+        return unavailable.keySet().stream()
+                .filter(name -> !name.startsWith(HIDDEN_PREFIX))
+                .toList();
     }
 
     /** The reason why a voter is unavailable. */

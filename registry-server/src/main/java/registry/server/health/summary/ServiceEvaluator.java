@@ -71,6 +71,7 @@ final class ServiceEvaluator {
      * @param reason the explanation for the history. It names no nodes, because a token can read the entry without
      *     having access to each node.
      * @param code the code for the history, or null
+     * @param nodes the nodes that the service's own problem involves
      * @param departedNode the node with which the last instance left, or an empty string
      * @param unhealthy see {@link CheckEvaluator.Result#unhealthy}
      */
@@ -81,6 +82,7 @@ final class ServiceEvaluator {
             String reason,
             @Nullable Code code,
             List<CheckEvaluator.Failure> failures,
+            List<String> nodes,
             String departedNode,
             Set<String> unhealthy,
             List<Symptom> symptoms) {}
@@ -132,9 +134,25 @@ final class ServiceEvaluator {
                 isNew ? NEVER_PASSED : verdict.reason(),
                 isNew ? Code.NEVER_PASSED : null,
                 checks.failures(),
+                involvedNodes(checks, verdict, current),
                 /* departedNode= */ "",
                 checks.unhealthy(),
                 symptoms);
+    }
+
+    private static List<String> involvedNodes(
+            CheckEvaluator.Result checks, Verdict verdict, List<LoadBalancers.Route> current) {
+        List<String> nodes = new ArrayList<>();
+        checks.failures().forEach(failure -> nodes.add(failure.check().node()));
+        if (verdict.kind() == Kind.INSTANCES_UNREACHABLE || verdict.kind() == Kind.REQUESTS_FAILING) {
+            for (LoadBalancers.Route route : unavailable(current)) {
+                nodes.addAll(route.balancer().involvedNodes(List.of(route.backend()), _ -> true));
+            }
+            for (LoadBalancers.Route route : failing(current)) {
+                nodes.addAll(route.balancer().involvedNodes(route.backend().failingServers().stream()));
+            }
+        }
+        return nodes;
     }
 
     /** Returns the verdict of the load balancers if it takes precedence over that of the checks. */
@@ -454,6 +472,9 @@ final class ServiceEvaluator {
                 isNew ? NEVER_PASSED : reason,
                 isNew ? Code.NEVER_PASSED : null,
                 /* failures= */ List.of(),
+                /* nodes= */ node.isEmpty()
+                        ? routes.stream().map(route -> route.balancer().node()).toList()
+                        : List.of(node),
                 departedNode,
                 /* unhealthy= */ Set.of(),
                 symptoms(name, isOutage, isOutage ? routes : List.of(), List.of(failureId(name)), routes));

@@ -370,7 +370,8 @@ class DisappearanceTest {
         var random = new Random(1);
         for (int step = 0; step < 5; step++) {
             HealthEvaluator evaluation = evaluator();
-            List<Problem> problems = evaluation.evaluate(List.of()).problems();
+            List<Problem> problems =
+                    evaluation.evaluate(List.of(), RejectedRegistrations.NONE).problems();
             for (String name : services) {
                 switch (random.nextInt(6)) {
                     case 0 -> register(name, name, "passing");
@@ -457,7 +458,7 @@ class DisappearanceTest {
     }
 
     private HealthSummary summary() {
-        return evaluator().evaluate(List.of());
+        return evaluator().evaluate(List.of(), RejectedRegistrations.NONE);
     }
 
     private List<String> problems() {

@@ -124,7 +124,8 @@ class HealthEvaluatorTest {
                 MembershipView.State.ALIVE,
                 "",
                 Map.of(MembershipView.REJECTED_SERVICE_PREFIX, rejection));
-        var others = new ArrayList<>(MemberFindings.of(members.all(), Authorizer.ALLOW_ALL, Instant.now()));
+        var others = new ArrayList<>(RejectedRegistrations.of(members.all(), test.state(), Authorizer.ALLOW_ALL)
+                .problems());
         var pressure = new Pressure(List.of(new Usage("s1", 100, 70)), true);
         HeapProblem.of(pressure, Authorizer.ALLOW_ALL).ifPresent(others::add);
 
@@ -142,7 +143,9 @@ class HealthEvaluatorTest {
 
     private List<Problem> problems(boolean hasLeader, List<Problem> others) {
         var servers = new Servers(hasLeader, 3, new TreeMap<>(), new TreeSet<>());
-        return evaluator(test.state(), servers).evaluate(others).problems();
+        return evaluator(test.state(), servers)
+                .evaluate(others, RejectedRegistrations.NONE)
+                .problems();
     }
 
     @Test
@@ -319,7 +322,7 @@ class HealthEvaluatorTest {
     }
 
     private static HealthSummary summaryOf(Servers servers) {
-        return evaluator(State.empty(), servers).evaluate(List.of());
+        return evaluator(State.empty(), servers).evaluate(List.of(), RejectedRegistrations.NONE);
     }
 
     private static HealthEvaluator evaluator(State state, Servers servers) {

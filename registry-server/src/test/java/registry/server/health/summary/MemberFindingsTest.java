@@ -2,8 +2,10 @@ package registry.server.health.summary;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
+import static registry.server.state.State.empty;
 
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -102,6 +104,9 @@ class MemberFindingsTest {
     }
 
     private static List<Problem> problems(FakeMembers members, Instant now) {
-        return MemberFindings.of(members.all(), Authorizer.ALLOW_ALL, now);
+        List<Problem> problems = new ArrayList<>(MemberFindings.of(members.all(), Authorizer.ALLOW_ALL, now));
+        problems.addAll(RejectedRegistrations.of(members.all(), empty(), Authorizer.ALLOW_ALL)
+                .problems());
+        return problems;
     }
 }

@@ -10,10 +10,13 @@ import java.util.function.Supplier;
 import registry.agent.notification.Inventory;
 import registry.api.HaproxyReport;
 import registry.api.HaproxyReports;
+import registry.api.HealthChange;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.ServiceState;
+import registry.common.acl.Authorizer;
 import registry.common.identity.FailureTimeouts;
+import registry.common.identity.MembershipView.Peer;
 import registry.common.task.Clock;
 import registry.server.catalog.CatalogTable;
 import registry.server.fsm.Features;
@@ -36,6 +39,8 @@ public final class SimulatedLeader implements Proposer, Inventory {
 
     /** The problems that do not come from the state, such as those that members gossip. */
     Supplier<List<Problem>> otherProblems = List::of;
+
+    Supplier<List<Peer>> members = List::of;
 
     private final Clock clock;
     private final StateRecorder recorder = new StateRecorder(this);
@@ -64,7 +69,7 @@ public final class SimulatedLeader implements Proposer, Inventory {
         }
         evaluatedInputs = inputs;
         HealthEvaluator evaluator = evaluator("");
-        summary = evaluator.evaluate(otherProblems.get());
+        summary = evaluator.evaluate(otherProblems.get(), rejections());
         if (hasLeader) {
             recorder.record(evaluator, now, clock.nanos());
         } else {
@@ -75,7 +80,7 @@ public final class SimulatedLeader implements Proposer, Inventory {
 
     @Override
     public Optional<ServiceState> service(String name) {
-        return evaluator(name).evaluate(List.of()).serviceState(name);
+        return evaluator(name).evaluate(List.of(), rejections()).serviceState(name);
     }
 
     @Override
@@ -89,6 +94,14 @@ public final class SimulatedLeader implements Proposer, Inventory {
                 .flatMap(pair -> HaproxyReports.of(List.of(pair), Long.MAX_VALUE).decoded().stream())
                 .map(HaproxyReports.Entry::report)
                 .toList();
+    }
+
+    Optional<HealthChange> recordedState(String service) {
+        return Optional.ofNullable(evaluator("").history().state(service));
+    }
+
+    private RejectedRegistrations rejections() {
+        return RejectedRegistrations.of(members.get(), state, Authorizer.ALLOW_ALL);
     }
 
     private HealthEvaluator evaluator(String service) {

@@ -130,6 +130,7 @@ class WorseningProblemTest {
     @BeforeEach
     void startHealthy() {
         leader.otherProblems = this::otherProblems;
+        leader.members = this::members;
         repair();
         run(Duration.ofMinutes(1));
         messages.clear();
@@ -165,6 +166,26 @@ class WorseningProblemTest {
 
     static Stream<Failure> problemsOfOneHost() {
         return Stream.of(Failure.values());
+    }
+
+    @Test
+    void rejectionIsOneIncidentEvenIfItsIdResolvesToAnotherService() {
+        var recorded = leader.recordedState("web");
+        Failure.REGISTRATION_DENIED.inject.accept(this);
+        run(LONGER_THAN_RISK_DELAY);
+        String instance =
+                "{'Node': '%s', 'Address': '%1$s', 'Service': {'ID': 'shop', 'Service': 'web'}}".formatted(HOST);
+        leader.propose(new CatalogOp.Register(Json.read(json(instance), CatalogRegistration.class)));
+        run(LONGER_THAN_RISK_DELAY);
+        assertThat(leader.summary().message()).isEqualTo("Failed to register service web on server1 (instance shop)");
+        assertThat(leader.summary().serviceState("web")).isPresent();
+        assertThat(leader.recordedState("web")).isEqualTo(recorded);
+        assertThat(messages).hasSize(1);
+
+        repair();
+        run(Duration.ofMinutes(1));
+        assertThat(messages).hasSize(2);
+        assertThat(states.values()).containsExactly("healthy");
     }
 
     @Test
@@ -238,12 +259,14 @@ class WorseningProblemTest {
         watch.runUntil(() -> clock.now().isAfter(end));
     }
 
+    private List<Peer> members() {
+        var state = leader.failedNodes.contains(HOST) ? MembershipView.State.FAILED : MembershipView.State.ALIVE;
+        return List.of(new Peer(HOST, HOST, HOST, true, 0, state, new TreeMap<>(), metadata));
+    }
+
     private List<Problem> otherProblems() {
-        boolean isAlive = !leader.failedNodes.contains(HOST);
-        var state = isAlive ? MembershipView.State.ALIVE : MembershipView.State.FAILED;
-        var member = new Peer(HOST, HOST, HOST, true, 0, state, new TreeMap<>(), metadata);
-        List<Problem> problems = new ArrayList<>(MemberFindings.of(List.of(member), Authorizer.ALLOW_ALL, clock.now()));
-        if (isAlive && usedHeapPercent > 50) {
+        List<Problem> problems = new ArrayList<>(MemberFindings.of(members(), Authorizer.ALLOW_ALL, clock.now()));
+        if (!leader.failedNodes.contains(HOST) && usedHeapPercent > 50) {
             var usage = new Usage(HOST, 100 << 20, usedHeapPercent << 20);
             HeapProblem.of(new Pressure(List.of(usage), usedHeapPercent > 70), Authorizer.ALLOW_ALL)
                     .ifPresent(problems::add);
