@@ -38,6 +38,7 @@ final class SplitBootstrapIT {
             cluster.heal();
 
             assertOneCluster(cluster);
+            assertThat(first.agent().log()).doesNotContain("out of their data directories");
         }
     }
 
@@ -54,7 +55,7 @@ final class SplitBootstrapIT {
             cluster.heal();
             lost.spawn();
             await().until(() -> lost.agent().log().contains("other servers are bootstrapping"));
-            assertThat(proposer.agent().log()).contains("move db, format, rows and snapshots");
+            assertThat(proposer.agent().log()).contains("Restart a stalled bootstrap");
 
             cluster.kill(servers);
             for (Node server : servers) {

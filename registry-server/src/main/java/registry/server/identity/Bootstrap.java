@@ -169,10 +169,8 @@ final class Bootstrap {
     }
 
     private static String describeMissingVotes(int missing, BootstrapVote vote) {
-        return ("bootstrap votes are still missing from %d of %d initial voters. %s. Only if an "
-                        + "initial voter has lost its data: stop all servers that have not joined "
-                        + "a cluster, move db, format, rows and snapshots out of their data "
-                        + "directories, and start them again")
+        return ("bootstrap votes are still missing from %d of %d initial voters. %s. If no leader is elected, see "
+                        + "\"Restart a stalled bootstrap\" in docs/guides/troubleshooting.md")
                 .formatted(missing, vote.initialVoters().size(), ServerStatus.CONNECTION_ADVICE);
     }
 
