@@ -2,6 +2,7 @@ package registry.it;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,12 +12,13 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.api.json.Json;
 import registry.common.harness.CleanupReaper;
+import registry.it.docs.OpenApi;
 import registry.testsupport.RequiresPrograms;
 
-/** Tests which daemons can start processes after their Java runtime has been updated on disk. */
+/** Tests running daemons whose Java runtime or installation has changed on disk. */
 @Tag("jvm")
-@RequiresPrograms("haproxy")
 final class JavaUpdateIT {
     /**
      * Creates a runtime in $2 from links to the one in $1. The files from whose real paths Java derives its home
@@ -60,10 +62,9 @@ final class JavaUpdateIT {
     private Path runtime;
 
     @Test
+    @RequiresPrograms("haproxy")
     void clientAgentAndControllerKeepStartingProcessesButServerDoesNot() throws Exception {
-        String java = System.getProperty("java.home");
-        var copy = List.of("sh", "-ec", COPY_RUNTIME, "copy", java, runtime.toString());
-        assertThat(Launcher.run(copy, Map.of(), "").all()).isEmpty();
+        sh(COPY_RUNTIME, Path.of(System.getProperty("java.home")), runtime);
         Path runs = Files.createFile(directory.resolve("runs"));
         try (AgentProcess server = agentWithScript("true").start();
                 AgentProcess client = agentWithScript("echo >>" + runs)
@@ -94,6 +95,54 @@ final class JavaUpdateIT {
                 controller.waitFor();
             }
         }
+    }
+
+    @Test
+    void agentServesAllRoutesAfterItsInstallationIsRemoved() throws Exception {
+        Path home = directory.resolve("installation");
+        sh("cp -a \"$1/.\" \"$2\"", Launcher.home(), home);
+        sh(COPY_RUNTIME, Path.of(System.getProperty("java.home")), runtime);
+        try (AgentProcess agent = AgentProcess.agent()
+                .command(home.resolve("bin/registry"))
+                .environment("REGISTRY_JAVA", runtime.toString())
+                .with("ui_config", Map.of("enabled", true))
+                .with("enable_debug", true)
+                .prepare()) {
+            agent.spawn();
+            // The usual readiness check would start Javalin.
+            await().ignoreExceptionsInstanceOf(IOException.class)
+                    .until(() -> agent.get("/v1/health/node/n1").text().contains("passing"));
+
+            sh("rm -rf \"$1\" \"$2\"/*", home, runtime);
+
+            for (String path : List.of("/v1/status/leader", "/v1/agent/metrics", "/ui/")) {
+                assertThat(agent.get(path).status())
+                        .as("%s%n%s", path, agent.log())
+                        .isEqualTo(200);
+            }
+            var check = Map.of("Name", "c", "Interval", "1s", "HTTP", "https://" + agent.http());
+            agent.put("/v1/agent/check/register", Json.write(check));
+            await().untilAsserted(() ->
+                    assertThat(agent.get("/v1/agent/checks").text()).contains("tls: "));
+            agent.put("/v1/snapshot", agent.get("/v1/snapshot").body());
+            for (OpenApi.Operation operation : OpenApi.read(Path.of("..")).operations()) {
+                String path = operation.path().replaceAll("\\{.*?}", "127.0.0.1:1");
+                if (!path.matches("/v1/agent/(leave|monitor|metrics/stream)")) {
+                    assertThat(agent.send(operation.method(), path, "").text())
+                            .as(path)
+                            .doesNotStartWith("Server Error")
+                            .doesNotStartWith("Internal error");
+                }
+            }
+            agent.put("/v1/agent/leave", "");
+            assertThat(agent.awaitExit(WAIT_TIMEOUT)).isZero();
+            assertThat(agent.log()).doesNotContain("unexpectedly");
+        }
+    }
+
+    private static void sh(String script, Path first, Path second) {
+        var command = List.of("sh", "-ec", script, "sh", first.toString(), second.toString());
+        assertThat(Launcher.run(command, Map.of(), "").all()).isEmpty();
     }
 
     private AgentProcess.Builder agentWithScript(String script) {

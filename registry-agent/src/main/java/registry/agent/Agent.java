@@ -112,6 +112,7 @@ public final class Agent implements AgentControl, AutoCloseable {
             AsyncLogStream.setTransformer(AgentLog::jsonLine);
         }
         System.out.println("==> Starting Consul agent...");
+        InstallationFiles.preload();
         SystemdNotifier systemd = SystemdNotifier.ofThisProcess(warning -> log.warn("{}", warning));
         var shutdown = new Shutdown();
         try (var status = new SystemdStatus(systemd);
