@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -67,6 +68,51 @@ final class SnapshotIT {
                     .isEqualTo(value);
         }
         return seed;
+    }
+
+    @Test
+    void commandsReadSnapshotFromPipeAndDeleteTheirCopy() throws Exception {
+        try (AgentProcess agent = AgentProcess.agent().start()) {
+            fill(agent, 1);
+            byte[] snapshot = save(agent);
+            agent.put("/v1/kv/which", "2");
+            for (String command : List.of("inspect", "decode", "restore")) {
+                Process process = pipe(agent, command, snapshot);
+                process.getOutputStream().close();
+                assertThat(process.getErrorStream()).as(command).hasContent("");
+                assertThat(process.waitFor()).isZero();
+            }
+            assertThat(verifiedSeed(agent)).isOne();
+
+            byte[] half = Arrays.copyOf(snapshot, snapshot.length / 2);
+            Process truncated = pipe(agent, "restore", half);
+            truncated.getOutputStream().close();
+            assertThat(truncated.waitFor()).isOne();
+
+            Process interrupted = pipe(agent, "restore", half);
+            try (var files = Files.list(dir)) {
+                assertThat(files)
+                        .singleElement()
+                        .satisfies(copy -> assertThat(Files.getPosixFilePermissions(copy))
+                                .isEqualTo(PosixFilePermissions.fromString("rw-------")));
+            }
+            // SIGTERM has the same effect as SIGINT, which the processes of a background build ignore.
+            interrupted.toHandle().destroy();
+            assertThat(interrupted.waitFor()).isNotZero();
+            assertThat(dir).isEmptyDirectory();
+        }
+    }
+
+    /** Starts a snapshot command, and writes to its standard input without closing it. */
+    private Process pipe(AgentProcess agent, String command, byte[] input) throws IOException {
+        var builder = new ProcessBuilder(Launcher.registry().toString(), "snapshot", command, "/dev/stdin")
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD);
+        Launcher.removeConsulVariables(builder);
+        builder.environment().put("CONSUL_HTTP_ADDR", agent.http());
+        builder.environment().put("REGISTRY_JAVA_OPTS", "-Djava.io.tmpdir=" + dir);
+        Process process = builder.start();
+        process.getOutputStream().write(input);
+        return process;
     }
 
     @Test

@@ -10,6 +10,7 @@ import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -182,15 +183,17 @@ public final class SnapshotCommands {
     }
 
     private static void upload(AgentConnection agent, Archive archive) throws IOException {
+        agent.upload(RESTORE_FAILED, "/v1/snapshot", writeTemporaryFile(archive));
+    }
+
+    /** Returns a file that only this user can read. It is deleted when the process exits, also after Ctrl+C. */
+    private static Path writeTemporaryFile(Archive archive) throws IOException {
         Path file = Files.createTempFile("registry-restore-", ".snap");
-        try {
-            try (var to = new BufferedOutputStream(Files.newOutputStream(file))) {
-                archive.writeTo(to);
-            }
-            agent.upload(RESTORE_FAILED, "/v1/snapshot", file);
-        } finally {
-            Files.deleteIfExists(file);
+        file.toFile().deleteOnExit();
+        try (var out = new BufferedOutputStream(Files.newOutputStream(file, StandardOpenOption.WRITE))) {
+            archive.writeTo(out);
         }
+        return file;
     }
 
     public static void decode(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -309,13 +312,22 @@ public final class SnapshotCommands {
         return Path.of(flags.argument());
     }
 
+    /** Returns the FILE argument, or a temporary copy if it is a pipe, which has no size and can be read only once. */
     private static Path existingFile(Flags flags) {
         Path file = file(flags);
         if (!Files.exists(file)) {
             throw new CommandException(
                     "Error opening snapshot file: open %s: no such file or directory".formatted(file));
         }
-        return file;
+        if (Files.isRegularFile(file) || Files.isDirectory(file)) {
+            return file;
+        }
+        try (InputStream in = Files.newInputStream(file)) {
+            return writeTemporaryFile(in::transferTo);
+        } catch (IOException e) {
+            throw new CommandException(
+                    "Error copying %s to a temporary file: %s".formatted(file, DurableFiles.explain(e)));
+        }
     }
 
     /** Runs {@code registry import}, which imports a Consul snapshot or data directory. */
@@ -323,7 +335,7 @@ public final class SnapshotCommands {
         Path path = existingFile(flags);
         boolean hasState = ConsulState.isAt(path);
         if (!hasState && !ConsulAgentStateReader.existsIn(path)) {
-            throw new CommandException("%s: no Consul data found in %s".formatted(IMPORT_FAILED, path));
+            throw new CommandException("%s: no Consul data found in %s".formatted(IMPORT_FAILED, file(flags)));
         }
         if (hasState) {
             String report;
