@@ -24,6 +24,7 @@ import registry.common.hcl.HclParser;
 import registry.it.Cluster;
 import registry.it.Node;
 import registry.it.NodeLogs;
+import registry.testsupport.RequiresPrograms;
 
 /** Follows the procedures that save a backup and restore it. */
 @ExtendWith(NodeLogs.class)
@@ -44,6 +45,7 @@ final class BackupGuideIT {
     }
 
     @Test
+    @RequiresPrograms("jq")
     void manualAndNightlySnapshotsRestoreExactlyTheEarlierWrites() throws Exception {
         try (var site = new GuideSite(Cluster.of(1))) {
             GuideOperator operator = site.operator;
@@ -53,6 +55,8 @@ final class BackupGuideIT {
             String clusterId = raftStat(server, "cluster_id");
             write(server, "saved");
             GuideSite.put(server, "/v1/kv/known", "old");
+            server.put("/v1/kv/binary?flags=42", new byte[] {0, -1, '\n'});
+            server.put("/v1/kv/empty", "");
             try (var save = operator.follow(BACKUP_GUIDE, SAVE)) {
                 assertThat(save.run(server, "snapshot save")).containsPattern("Cluster +" + clusterId);
             }
@@ -74,9 +78,7 @@ final class BackupGuideIT {
                 assertThat(restore.run(server, "kv get")).endsWith("old\n");
             }
             assertBatches(server, "saved");
-            try (var decode = operator.follow(BACKUP_GUIDE, DECODE)) {
-                assertThat(decode.run(server, "snapshot decode")).startsWith("{");
-            }
+            recoverKeys(operator, server);
             Path nightly =
                     snapshots(home.resolve("var/backups/registry"), clusterId).getFirst();
             assertThat(server.client().upload("/v1/snapshot", nightly).isOk()).isTrue();
@@ -87,6 +89,21 @@ final class BackupGuideIT {
             assertThat(raftStat(server, "cluster_id")).isEqualTo(clusterId);
             site.finishRecovery(server, 1);
         }
+    }
+
+    private static void recoverKeys(GuideOperator operator, Node server) throws Exception {
+        try (var recover = operator.follow(BACKUP_GUIDE, DECODE)) {
+            assertThat(recover.run(server, "base64")).isEqualTo("old");
+            for (String key : List.of("binary", "empty", "unsaved")) {
+                server.put("/v1/kv/" + key, "new");
+                operator.fillIn("KEY", key);
+                recover.run(server, "kv import");
+            }
+        }
+        assertThat(server.get("/v1/kv/binary?raw").body()).containsExactly(0, -1, '\n');
+        assertThat(server.getJson("/v1/kv/binary").at("/0/Flags").asInt()).isEqualTo(42);
+        assertThat(server.get("/v1/kv/empty?raw").body()).isEmpty();
+        assertThat(server.get("/v1/kv/unsaved?raw").text()).isEqualTo("new");
     }
 
     @Test
