@@ -108,6 +108,7 @@ final class FuzzIT {
         assertThat(validator.failures)
                 .as("failures among %d inputs, seed %d\n%s", validator.sent.get(), seed, agent.logTail())
                 .isEmpty();
+        assertThat(agent.log()).as("log, seed %d", seed).doesNotContain("request failed unexpectedly");
     }
 
     /** Writes the data that must survive the fuzzing. */

@@ -30,6 +30,7 @@ import registry.api.ApiException;
 import registry.common.limit.ClientQuota;
 import registry.common.limit.ConnectionLimiter;
 import registry.common.limit.MemoryBudget;
+import registry.common.limit.RequestFailureLog;
 import registry.common.os.FileDescriptorLimit;
 import registry.common.os.ListenException;
 import registry.common.task.Cancellation;
@@ -44,6 +45,7 @@ import registry.rpc.TokenContext;
  */
 public final class DnsServer implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(DnsServer.class);
+    private static final RequestFailureLog FAILURES = new RequestFailureLog(log);
 
     /** The memory of a connection or a waiting query, without its packet. */
     private static final int THREAD_BYTES = 6 << 10;
@@ -189,7 +191,7 @@ public final class DnsServer implements AutoCloseable {
             }
             return;
         } catch (RuntimeException e) {
-            log.error("failed to answer DNS query", e);
+            FAILURES.log("DNS", e);
             answer = handler.serverFailure(question.packet());
         }
         if (answer != null) {
@@ -252,7 +254,7 @@ public final class DnsServer implements AutoCloseable {
         } catch (IOException | InterruptedException | ApiException e) {
             log.debug("closing DNS connection: reason=\"{}\"", e.toString());
         } catch (RuntimeException e) {
-            log.error("failed to answer DNS query", e);
+            FAILURES.log("DNS", e);
         } finally {
             openSockets.remove(socket);
             connections.release(socket.getInetAddress(), connection);

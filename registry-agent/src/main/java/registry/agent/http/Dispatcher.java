@@ -24,6 +24,7 @@ import registry.agent.metrics.Series;
 import registry.api.ApiException;
 import registry.api.ErrorTexts;
 import registry.common.limit.LogRateLimiter;
+import registry.common.limit.RequestFailureLog;
 import registry.common.os.DurableFiles;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
@@ -37,13 +38,15 @@ final class Dispatcher {
     private static final byte[] UNKNOWN_TOKEN = ErrorTexts.ACL_NOT_FOUND.getBytes(UTF_8);
     private final AgentConfig config;
     private final AclCache tokens;
+    private final RequestFailureLog failures;
     private final LogRateLimiter unknownTokenLog = new LogRateLimiter(Duration.ofSeconds(5));
     private final AtomicLong unknownTokens = new AtomicLong();
 
     /** The latency series by route. Routes are compared by identity. */
     private final IdentityHashMap<Route, Series> latencyByRoute = new IdentityHashMap<>();
 
-    Dispatcher(RouteTable routes, AgentConfig config, Metrics metrics, AclCache tokens) {
+    Dispatcher(RouteTable routes, AgentConfig config, Metrics metrics, AclCache tokens, RequestFailureLog failures) {
+        this.failures = failures;
         this.tokens = tokens;
         this.config = config;
         for (Route route : routes.all()) {
@@ -96,17 +99,18 @@ final class Dispatcher {
                 return null;
             }
         } catch (ApiException e) {
+            failures.logIfBug(route.label(), e);
             response = Exchange.errorResponse(route, e);
         } catch (InterruptedException e) {
             // The thread is interrupted when the client disconnects or the agent shuts down.
             Thread.currentThread().interrupt();
             response = ApiResponse.text(500, "interrupted");
         } catch (IOException e) {
-            log.warn("request failed: path={} error={}", route.path(), e.toString());
+            failures.log(route.label(), e);
             response = ApiResponse.text(500, "Internal error: " + DurableFiles.explain(e));
         } catch (RuntimeException | Error e) {
             // Also catch Error, such as a failure to create a thread. Otherwise the client would never get a response.
-            log.error("request failed: method={} path={}", route.method(), route.path(), e);
+            failures.log(route.label(), e);
             response = ApiResponse.text(500, "Internal error, see the agent's log");
         }
         if (response.status() == 403

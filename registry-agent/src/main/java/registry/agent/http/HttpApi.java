@@ -33,6 +33,7 @@ import registry.agent.local.LocalState;
 import registry.agent.metrics.Metrics;
 import registry.common.limit.ClientQuota;
 import registry.common.limit.MemoryBudget;
+import registry.common.limit.RequestFailureLog;
 import registry.common.limit.WriteQuotas;
 import registry.common.os.FileDescriptorLimit;
 import registry.common.task.Cancellation;
@@ -92,7 +93,8 @@ public final class HttpApi implements AutoCloseable {
         LocalRoutes.addTo(table, current::get, serverClient, local, membership, control, metrics);
         routes = table.build();
         var router = new RequestRouter(routes, config, tokens, this::certificates);
-        var dispatcher = new Dispatcher(routes, config, metrics, tokens);
+        var failures = new RequestFailureLog(log);
+        var dispatcher = new Dispatcher(routes, config, metrics, tokens, failures);
         connections = new PerClientConnectionLimiter(
                 config.http().limits().httpMaxConnsPerClient(), FileDescriptorLimit.share(9));
         var writer = new ResponseWriter(config);
@@ -106,7 +108,7 @@ public final class HttpApi implements AutoCloseable {
                 blockingQueries,
                 writes,
                 openStreams);
-        jetty.setHandler(new RootHandler(router, connections, services));
+        jetty.setHandler(new RootHandler(router, connections, services, failures));
         listeners = new HttpListeners(jetty, config, connections);
     }
 

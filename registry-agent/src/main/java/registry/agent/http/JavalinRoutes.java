@@ -41,16 +41,16 @@ final class JavalinRoutes extends ContainerLifeCycle {
 
     /**
      * The objects that {@code serve} passes to the Javalin handler in the request attribute {@link #CALL_ATTRIBUTE}:
-     * the route, its handler and the underlying Jetty response.
+     * the route, the request's thread, the route's handler and the underlying Jetty response.
      */
-    private record Call(Route route, Supplier<ApiResponse> handler, AbortableResponse response) {}
+    private record Call(Route route, RequestThread thread, Supplier<ApiResponse> handler, AbortableResponse response) {}
 
     /**
      * A response wrapper that fails all writes after the response has been aborted. Without it, Javalin would end the
      * response normally, and the client could not detect that the body is truncated.
      */
     private static final class AbortableResponse extends Response.Wrapper {
-        private volatile @Nullable Exception abortCause;
+        private volatile @Nullable Throwable abortCause;
 
         AbortableResponse(Request request, Response response) {
             super(request, response);
@@ -83,10 +83,16 @@ final class JavalinRoutes extends ContainerLifeCycle {
      *
      * @param call the function that invokes the route's handler
      */
-    void serve(Request request, Response response, Callback callback, Route route, Supplier<ApiResponse> call)
+    void serve(
+            Request request,
+            Response response,
+            Callback callback,
+            Route route,
+            RequestThread thread,
+            Supplier<ApiResponse> call)
             throws Exception {
         var abortable = new AbortableResponse(request, response);
-        request.setAttribute(CALL_ATTRIBUTE, new Call(route, call, abortable));
+        request.setAttribute(CALL_ATTRIBUTE, new Call(route, thread, call, abortable));
         // Give Javalin the path of the matched route instead of the request path. The request was
         // matched with Go's routing rules, which Javalin does not implement.
         HttpURI path = HttpURI.from(route.path());
@@ -124,11 +130,15 @@ final class JavalinRoutes extends ContainerLifeCycle {
                         HandlerType.findOrCreate(route.method()), route.path(), JavalinRoutes::handle);
             }
         }
-        config.routes.exception(Exception.class, JavalinRoutes::fail);
     }
 
-    private static void handle(Context context) throws IOException {
-        write(context, call(context).handler().get());
+    private static void handle(Context context) {
+        try {
+            write(context, call(context).handler().get());
+        } catch (IOException | RuntimeException | Error e) {
+            // Javalin's exception handlers do not receive an Error.
+            fail(e, context);
+        }
     }
 
     private static Call call(Context context) {
@@ -158,7 +168,8 @@ final class JavalinRoutes extends ContainerLifeCycle {
      * Handles a failure while writing a response. If the headers have already been sent, aborts the response. Otherwise
      * sends an error response.
      */
-    private static void fail(Exception cause, Context context) {
+    private static void fail(Throwable cause, Context context) {
+        call(context).thread().logIfBug(cause);
         try {
             if (context.res().isCommitted()) {
                 call(context).response().abortCause = cause;

@@ -3,6 +3,7 @@ package registry.agent.http;
 import java.net.InetAddress;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
+import org.eclipse.jetty.http.HttpException;
 import org.eclipse.jetty.io.Connection;
 import org.eclipse.jetty.io.EofException;
 import org.eclipse.jetty.server.Request;
@@ -10,7 +11,9 @@ import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.util.Callback;
 import org.jspecify.annotations.Nullable;
 import registry.agent.http.route.RequestContext;
+import registry.agent.http.route.Route;
 import registry.common.limit.FairScheduler;
+import registry.common.limit.RequestFailureLog;
 import registry.common.task.Cancellation;
 
 /**
@@ -22,7 +25,7 @@ import registry.common.task.Cancellation;
  * not reference Jetty's objects.
  */
 final class RequestThread {
-    /** The blocking part of a request, which must complete the request's callback or throw. */
+    /** A part of a request, which must complete the request's callback or throw. */
     @FunctionalInterface
     interface Task {
         void run() throws Exception;
@@ -30,6 +33,7 @@ final class RequestThread {
 
     private final PerClientConnectionLimiter connections;
     private final Executor virtualThreads;
+    private final RequestFailureLog failures;
     private final Request request;
     private final Response response;
     private final Callback callback;
@@ -41,15 +45,18 @@ final class RequestThread {
     private final AtomicReference<@Nullable Runnable> queued = new AtomicReference<>();
 
     private boolean isScheduled;
+    private @Nullable Route route;
 
     RequestThread(
             PerClientConnectionLimiter connections,
             Executor virtualThreads,
+            RequestFailureLog failures,
             Request request,
             Response response,
             Callback callback) {
         this.connections = connections;
         this.virtualThreads = virtualThreads;
+        this.failures = failures;
         this.request = request;
         this.response = response;
         this.callback = callback;
@@ -103,10 +110,26 @@ final class RequestThread {
         }
     }
 
-    private void runOrFail(Task task) {
+    void setRoute(Route route) {
+        this.route = route;
+    }
+
+    /** Logs a failure outside the route's handler, unless the client has caused it. */
+    void logIfBug(Throwable failure) {
+        // Jetty also throws unchecked exceptions for a malformed request and after a disconnect.
+        if (!(failure instanceof HttpException)
+                && !abandoned.isCanceled()
+                && connection.getEndPoint().isOpen()) {
+            failures.logIfBug(route == null ? "" : route.label(), failure);
+        }
+    }
+
+    /** Runs a task on the current thread, and fails the request if the task throws. */
+    void runOrFail(Task task) {
         try {
             task.run();
         } catch (Throwable e) {
+            logIfBug(e);
             if (abandoned.isCanceled()) {
                 callback.failed(new EofException(e));
             } else {

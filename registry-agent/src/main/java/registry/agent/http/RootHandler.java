@@ -11,6 +11,7 @@ import org.slf4j.LoggerFactory;
 import registry.agent.http.RouteMatch.Immediate;
 import registry.agent.http.RouteMatch.Routed;
 import registry.api.duration.GoDuration;
+import registry.common.limit.RequestFailureLog;
 import registry.rpc.ApiResponse;
 
 /**
@@ -24,12 +25,18 @@ final class RootHandler extends Handler.Abstract {
     private final RequestRouter router;
     private final PerClientConnectionLimiter connections;
     private final Exchange.Services services;
+    private final RequestFailureLog failures;
 
-    RootHandler(RequestRouter router, PerClientConnectionLimiter connections, Exchange.Services services) {
+    RootHandler(
+            RequestRouter router,
+            PerClientConnectionLimiter connections,
+            Exchange.Services services,
+            RequestFailureLog failures) {
         super(InvocationType.NON_BLOCKING);
         this.router = router;
         this.connections = connections;
         this.services = services;
+        this.failures = failures;
     }
 
     /**
@@ -65,8 +72,8 @@ final class RootHandler extends Handler.Abstract {
             services.writer().send(request, response, callback, rejection);
             return true;
         }
-        var thread = new RequestThread(connections, services.virtualThreads(), request, response, callback);
-        dispatch(router.route(request), request, response, callback, memory, thread);
+        var thread = new RequestThread(connections, services.virtualThreads(), failures, request, response, callback);
+        thread.runOrFail(() -> dispatch(router.route(request), request, response, callback, memory, thread));
         return true;
     }
 
@@ -89,6 +96,7 @@ final class RootHandler extends Handler.Abstract {
                 });
             case Immediate(ApiResponse result) -> services.writer().send(request, response, callback, result);
             case Routed routed -> {
+                thread.setRoute(routed.route());
                 logAccess(request, routed);
                 new Exchange(services, request, response, callback, routed, memory, thread).start();
             }

@@ -2,18 +2,26 @@ package registry.agent.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonMappingException;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
 import java.util.zip.GZIPInputStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.agent.config.TestConfigs;
 import registry.agent.log.AgentLog;
 import registry.api.ApiException;
 import registry.api.json.Json;
@@ -271,5 +279,72 @@ class DispatcherTest {
 
         assertThat(response.status()).isEqualTo(400);
         assertThat(response.text()).contains("is reserved");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "handler, GET /v1/kv/",
+        "task, GET /v1/kv/",
+        "body, GET /v1/kv/",
+        "serializer, GET /v1/kv/",
+        "error, GET /v1/kv/",
+        "handler, PUT /v1/txn",
+        "body, PUT /v1/txn",
+        "error, PUT /v1/txn"
+    })
+    void logsUnexpectedExceptionOnceWithoutSecrets(String source, String route) throws IOException {
+        var bug = new NumberFormatException("hunter2");
+        switch (source) {
+            case "handler" -> api.servers.failure = bug;
+            case "task" -> api.servers.failure = ApiException.of(new ExecutionException(bug));
+            default ->
+                api.servers.content = _ -> {
+                    switch (source) {
+                        case "serializer" -> throw JsonMappingException.wrapWithPath(bug, this, "field");
+                        case "error" -> throw new ExceptionInInitializerError(bug);
+                        default -> throw bug;
+                    }
+                };
+        }
+        byte[] txn = Json.write(List.of(Map.of("KV", Map.of("Verb", "get-tree", "Key", "hunter2"))));
+        List<String> lines = new CopyOnWriteArrayList<>();
+        try (var _ = AgentLog.tap("warn", false, lines::add)) {
+            for (int i = 0; i < 3; i++) {
+                var response = route.startsWith("GET")
+                        ? api.send("GET", "/v1/kv/hunter2?recurse&token=hunter2")
+                        : api.send("PUT", "/v1/txn?token=hunter2", txn);
+                assertThat(response.status()).isEqualTo(500);
+            }
+        }
+        assertThat(lines)
+                .noneMatch(line -> line.contains("hunter2"))
+                .filteredOn(line -> line.contains("request failed"))
+                .singleElement()
+                .asString()
+                .contains("[ERROR]", route, "NumberFormatException", "DispatcherTest.java");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"/v1/kv/a", "/v1/txn", "/v1/agent/service/register", "/v1/snapshot"})
+    void logsNoFailureForTruncatedOrMalformedBody(String path, @TempDir Path dataDir) throws IOException {
+        api.close();
+        var node = TestConfigs.with(api.config.node(), "dataDir", dataDir);
+        api = new TestApi(TestConfigs.with(api.config, "node", node), null);
+        api.http.start();
+        List<String> lines = new CopyOnWriteArrayList<>();
+        try (var _ = AgentLog.tap("warn", false, lines::add)) {
+            for (String rest : List.of(
+                    "Content-Length: 9\r\n\r\n{",
+                    "Content-Length: 1\r\n\r\n{",
+                    "Transfer-Encoding: chunked\r\n\r\n1\r\n{\r\nzz\r\n")) {
+                try (var socket = new Socket(InetAddress.getLoopbackAddress(), api.http.port())) {
+                    String request = "PUT " + path + " HTTP/1.1\r\nHost: localhost\r\n" + rest;
+                    socket.getOutputStream().write(request.getBytes(StandardCharsets.UTF_8));
+                    socket.shutdownOutput();
+                    socket.getInputStream().transferTo(OutputStream.nullOutputStream());
+                }
+            }
+        }
+        assertThat(lines).noneMatch(line -> line.contains("request failed"));
     }
 }

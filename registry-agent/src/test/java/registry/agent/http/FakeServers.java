@@ -37,7 +37,7 @@ final class FakeServers implements ServerClient {
     final ConcurrentSkipListMap<String, byte[]> values = new ConcurrentSkipListMap<>();
     volatile byte[] body = "[]".getBytes(StandardCharsets.UTF_8);
     volatile StreamingBody content;
-    volatile ApiException failure;
+    volatile RuntimeException failure;
     volatile boolean recording = true;
     volatile boolean aclEnabled = true;
 

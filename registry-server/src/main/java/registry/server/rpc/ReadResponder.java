@@ -10,6 +10,7 @@ import registry.api.ApiException;
 import registry.common.acl.Authorizer;
 import registry.common.limit.ClientQuota;
 import registry.common.limit.MemoryBudget;
+import registry.common.limit.RequestFailureLog;
 import registry.common.os.HeapMonitor;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
@@ -30,6 +31,7 @@ import registry.server.state.StateStore;
  */
 final class ReadResponder {
     private static final Logger log = LoggerFactory.getLogger(ReadResponder.class);
+    private static final RequestFailureLog FAILURES = new RequestFailureLog(log);
 
     /**
      * The maximum size of a cached response. A larger response is generated separately for each client and streamed.
@@ -164,8 +166,7 @@ final class ReadResponder {
             }
             throw e;
         } catch (RuntimeException e) {
-            log.error(
-                    "failed to serve query: method={} name={}", request.route().name(), request.name(), e);
+            FAILURES.log(request.route().name(), e);
             throw new ApiException(ApiException.Kind.INTERNAL, e.toString(), e);
         }
     }

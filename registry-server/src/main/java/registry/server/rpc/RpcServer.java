@@ -18,6 +18,7 @@ import registry.api.Member;
 import registry.common.limit.ClientQuota;
 import registry.common.limit.FairScheduler;
 import registry.common.limit.MemoryBudget;
+import registry.common.limit.RequestFailureLog;
 import registry.common.limit.WriteQuotas;
 import registry.common.task.Cancellation;
 import registry.rpc.ApiResponse;
@@ -43,6 +44,7 @@ import registry.rpc.transport.Protocol;
 public final class RpcServer implements PeerConnection.Handler {
 
     private static final Logger log = LoggerFactory.getLogger(RpcServer.class);
+    private static final RequestFailureLog FAILURES = new RequestFailureLog(log);
 
     private static final Executor THREADS =
             task -> Thread.ofVirtual().name("rpc-call").start(task);
@@ -156,6 +158,9 @@ public final class RpcServer implements PeerConnection.Handler {
             request.reply(RpcCodec.error(ApiException.badRequest("rpc: malformed request")));
         } catch (ApiException e) {
             request.reply(RpcCodec.error(e));
+        } catch (RuntimeException e) {
+            FAILURES.logIfBug("RPC", e);
+            throw e;
         }
     }
 
@@ -189,12 +194,12 @@ public final class RpcServer implements PeerConnection.Handler {
         try {
             return task.call();
         } catch (ApiException e) {
+            FAILURES.logIfBug(method, e);
             return RpcCodec.error(e);
-
         } catch (InterruptedException e) {
             return RpcCodec.error(ClientQuota.exhausted());
-        } catch (Exception e) {
-            log.warn("failed to handle RPC request: method={} error=\"{}\"", method, e.toString());
+        } catch (Exception | Error e) {
+            FAILURES.log(method, e);
             return RpcCodec.error(new ApiException(ApiException.Kind.INTERNAL, e.toString(), e));
         }
     }

@@ -23,4 +23,9 @@ public record Route(
     public boolean is(RouteFlag flag) {
         return flags.contains(flag);
     }
+
+    /** Returns the method and path for log messages. Unlike the path of a request, they cannot contain a token. */
+    public String label() {
+        return method() + " " + path();
+    }
 }
