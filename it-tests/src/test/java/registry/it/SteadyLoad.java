@@ -24,7 +24,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * connection and the connection pool of the JDK's HTTP client, and time out after five seconds. This class does not
  * retry requests, but the JDK's client may resend one if its pooled connection was closed.
  */
-final class SteadyLoad implements AutoCloseable {
+public final class SteadyLoad implements AutoCloseable {
     private static final Duration REQUEST_TIMEOUT = WAKEUP_TIMEOUT;
 
     private final HttpClient http = HttpClient.newBuilder()
@@ -43,7 +43,7 @@ final class SteadyLoad implements AutoCloseable {
     /** The start time of a successful request, and the body of its response. */
     record Success(long startNanos, String text) {}
 
-    SteadyLoad(int port, int perSecond) {
+    public SteadyLoad(int port, int perSecond) {
         target = URI.create("http://127.0.0.1:" + port + "/");
         unpooledClient = new RawHttp(port, (int) REQUEST_TIMEOUT.toMillis());
         long period = TimeUnit.SECONDS.toNanos(1) / perSecond;
@@ -56,7 +56,7 @@ final class SteadyLoad implements AutoCloseable {
     }
 
     /** Returns a description of each failed request. */
-    Collection<String> failures() {
+    public Collection<String> failures() {
         return failures.values();
     }
 
@@ -77,7 +77,7 @@ final class SteadyLoad implements AutoCloseable {
     }
 
     /** Stops sending and waits for the requests in flight. */
-    void stop() {
+    public void stop() {
         ticks.cancel(false);
         org.awaitility.Awaitility.await()
                 .atMost(REQUEST_TIMEOUT.multipliedBy(2))

@@ -15,12 +15,14 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import registry.it.Node;
 import registry.it.NodeLogs;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Follows the operating guides one after another on one {@link OperatedSite}, and verifies the site after each. Every
  * shell has only the permissions that its page names.
  */
 @Tag("soak")
+@RequiresPrograms({"curl", "jq"})
 @ExtendWith(NodeLogs.class)
 final class OperatingGuidesIT {
     private static final String DEPLOYMENTS = "deployments.md";
