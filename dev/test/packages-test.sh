@@ -381,7 +381,7 @@ part_upgrade() {
         cp "$work/registry-agent_new.deb" "$work/$name/root/root/new"
     done
     for name in s1 s2 s3; do
-        on_host "$name" 'echo "$CONSUL_HTTP_TOKEN" >registry-token; sed -i "s/^#CONSUL_HTTP_TOKEN_FILE/CONSUL_HTTP_TOKEN_FILE/" /etc/default/registry'
+        on_host "$name" 'echo "$CONSUL_HTTP_TOKEN" >registry-token; sed -i "s/^#REGISTRY_UPGRADE_TOKEN_FILE/REGISTRY_UPGRADE_TOKEN_FILE/" /etc/default/registry'
     done
     on_host s1 'curl -sf -X PUT -d kept localhost:8500/v1/kv/kept >/dev/null'
     for name in s1 web1; do

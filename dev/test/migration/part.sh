@@ -202,7 +202,7 @@ reboot_site() {
 upgrade_site() {
     local name files
     for name in "${servers[@]}"; do
-        must "$name" "echo $upgrade_token >registry-token; sed -i 's/^#CONSUL_HTTP_TOKEN_FILE/CONSUL_HTTP_TOKEN_FILE/' /etc/default/registry"
+        must "$name" "echo $upgrade_token >registry-token; sed -i 's/^#REGISTRY_UPGRADE_TOKEN_FILE/REGISTRY_UPGRADE_TOKEN_FILE/' /etc/default/registry"
     done
     for name in "${nodes[@]}"; do
         files=./registry-agent_new.deb

@@ -11,6 +11,8 @@ import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.it.Launcher;
 import registry.it.Launcher.Result;
 
@@ -112,6 +114,17 @@ class RestartServiceTest {
                 .isEqualTo("restart registry.service\n");
     }
 
+    @ParameterizedTest
+    @CsvSource({"/upgrade, /upgrade", "'', /watches"})
+    void prefersUpgradeTokenToTokenOfWatches(String upgradeFile, String expected) throws Exception {
+        Files.write(
+                directory.resolve("default"),
+                List.of("REGISTRY_UPGRADE_TOKEN_FILE=" + upgradeFile, "CONSUL_HTTP_TOKEN_FILE=/watches"));
+        String registry = "[ \"$CONSUL_HTTP_TOKEN_FILE\" = %s ] || exit\n".formatted(expected);
+        Result result = run("leader n1, 3 servers, 8 services", registry + prints(STATE.formatted(1)));
+        assertThat(result.all()).isEqualTo("restart registry.service\n");
+    }
+
     @Test
     void doesNotRestartWhenNewVersionFailsToRun() throws Exception {
         assertThat(run("3 servers, 8 services", "echo 'no Java 25' >&2; exit 1").all())
@@ -124,7 +137,7 @@ class RestartServiceTest {
         String denied =
                 "[ $1 = keygen ] || { echo 'Unexpected response code: 403 (Permission denied: x)' >&2; exit 1; }";
         assertThat(run("leader n1, 3 servers, 8 services", denied).err())
-                .contains("operator:read", "CONSUL_HTTP_TOKEN_FILE", "/etc/default/registry")
+                .contains("operator:read", "REGISTRY_UPGRADE_TOKEN_FILE", "/etc/default/registry")
                 .contains("systemctl restart registry");
     }
 }
