@@ -66,7 +66,10 @@ public final class WatchRunner implements AutoCloseable {
     @GuardedBy("this")
     private boolean isClosed;
 
-    private record RunningWatch(WatchDefinition definition, Thread thread) {}
+    @GuardedBy("this")
+    private final EnvironmentToken environmentToken = new EnvironmentToken(System.getenv());
+
+    private record RunningWatch(WatchDefinition definition, String token, Thread thread) {}
 
     /**
      * Creates a runner without watches.
@@ -83,17 +86,21 @@ public final class WatchRunner implements AutoCloseable {
     }
 
     /**
-     * Stops the watches that were removed or changed and starts the new ones. Unchanged watches keep running. Does
-     * nothing after {@link #close}.
+     * Stops the watches that were removed or changed and starts the new ones. A watch whose definition and token are
+     * unchanged keeps running. Does nothing after {@link #close}.
      */
     public synchronized void reload(List<WatchDefinition> definitions) {
         if (isClosed) {
             return;
         }
+        boolean needsToken =
+                definitions.stream().anyMatch(each -> ownToken(each).isEmpty());
+        String fallbackToken = needsToken ? environmentToken.load() : "";
         var old = new ArrayList<>(running);
         var next = new ArrayList<RunningWatch>();
         for (WatchDefinition definition : definitions) {
-            next.add(reuseOrStart(old, definition));
+            String token = ownToken(definition);
+            next.add(reuseOrStart(old, definition, token.isEmpty() ? fallbackToken : token));
         }
         old.forEach(watch -> watch.thread().interrupt());
         running = List.copyOf(next);
@@ -108,9 +115,13 @@ public final class WatchRunner implements AutoCloseable {
         return UUID.nameUUIDFromBytes(Json.write(definition)).toString();
     }
 
-    private RunningWatch reuseOrStart(List<RunningWatch> old, WatchDefinition definition) {
+    private static String ownToken(WatchDefinition definition) {
+        return definition.parameters().path("token").asText("");
+    }
+
+    private RunningWatch reuseOrStart(List<RunningWatch> old, WatchDefinition definition, String token) {
         for (RunningWatch watch : old) {
-            if (watch.definition().equals(definition)) {
+            if (watch.definition().equals(definition) && watch.token().equals(token)) {
                 old.remove(watch);
                 return watch;
             }
@@ -119,13 +130,11 @@ public final class WatchRunner implements AutoCloseable {
         String saved = store.seen(key);
         Thread thread = Thread.ofVirtual()
                 .name("watch-" + definition.type())
-                .start(() -> run(definition, saved, state -> store.saveSeen(key, state)));
-        return new RunningWatch(definition, thread);
+                .start(() -> run(definition, token, saved, state -> store.saveSeen(key, state)));
+        return new RunningWatch(definition, token, thread);
     }
 
-    private void run(WatchDefinition definition, @Nullable String saved, Consumer<String> save) {
-        JsonNode parameters = definition.parameters();
-        String token = parameters.path("token").asText("");
+    private void run(WatchDefinition definition, String token, @Nullable String saved, Consumer<String> save) {
         Map<String, String> headers = token.isEmpty() ? Map.of() : Map.of("X-Consul-Token", token);
         BiConsumer<IOException, Duration> errorListener = (e, retry) -> {
             if (definition.type().equals(HealthWatch.TYPE) && e.getCause() instanceof RuntimeException) {

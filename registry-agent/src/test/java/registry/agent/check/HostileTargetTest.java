@@ -88,7 +88,7 @@ final class HostileTargetTest {
 
     @BeforeAll
     static void createCertificate(@TempDir Path dir) throws Exception {
-        tls = HttpCheckTest.selfSigned(dir);
+        tls = SelfSignedTls.context(dir);
     }
 
     @AfterEach

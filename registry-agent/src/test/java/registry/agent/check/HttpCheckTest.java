@@ -17,9 +17,7 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.KeyStore;
 import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
@@ -27,8 +25,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.zip.GZIPOutputStream;
-import javax.net.ssl.KeyManagerFactory;
-import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -46,7 +42,6 @@ import registry.common.tls.ClientTls;
 
 class HttpCheckTest {
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
-    private static SSLContext selfSigned;
     private static final OutboundTls.Options VERIFY = new OutboundTls.Options(ClientTls.DEFAULT, "");
     private static final OutboundTls.Options SKIP_VERIFY = new OutboundTls.Options(ClientTls.INSECURE, "");
     private static final Check.Context CONTEXT = Checks.context(VERIFY, Duration.ofSeconds(5), 4096);
@@ -481,7 +476,7 @@ class HttpCheckTest {
     @Test
     void unknownCertificateIsCriticalUnlessSkipped(@TempDir Path dir) throws Exception {
         HttpsServer tls = HttpsServer.create(new InetSocketAddress(LOOPBACK, 0), 0);
-        tls.setHttpsConfigurator(new HttpsConfigurator(selfSigned(dir)));
+        tls.setHttpsConfigurator(new HttpsConfigurator(SelfSignedTls.context(dir)));
         tls.createContext("/", exchange -> respond(exchange, 200, "secret"));
         tls.start();
         try {
@@ -530,7 +525,7 @@ class HttpCheckTest {
     @Tag("verify")
     void tunnelsHttpsThroughProxy(@TempDir Path dir) throws Exception {
         HttpsServer tls = HttpsServer.create(new InetSocketAddress(LOOPBACK, 0), 0);
-        tls.setHttpsConfigurator(new HttpsConfigurator(selfSigned(dir)));
+        tls.setHttpsConfigurator(new HttpsConfigurator(SelfSignedTls.context(dir)));
         tls.createContext("/", exchange -> respond(exchange, 200, "secret"));
         tls.start();
         try (var proxy = new ServerSocket(0, 1, LOOPBACK)) {
@@ -563,47 +558,6 @@ class HttpCheckTest {
         } catch (IOException closed) {
             // One side has closed the connection.
         }
-    }
-
-    /** Returns a TLS server context. All tests share its key, because keytool is slow. */
-    static synchronized SSLContext selfSigned(Path dir) throws Exception {
-        if (selfSigned == null) {
-            selfSigned = generateSelfSigned(dir);
-        }
-        return selfSigned;
-    }
-
-    private static SSLContext generateSelfSigned(Path dir) throws Exception {
-        Path store = dir.resolve("store.p12");
-        Process keytool = new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "keytool")
-                                .toString(),
-                        "-J-XX:TieredStopAtLevel=1",
-                        "-genkeypair",
-                        "-keyalg",
-                        "EC",
-                        "-dname",
-                        "CN=test",
-                        "-ext",
-                        "san=dns:*.apps.test",
-                        "-storepass",
-                        "changeit",
-                        "-keystore",
-                        store.toString())
-                .redirectErrorStream(true)
-                .start();
-        assertThat(keytool.waitFor())
-                .as(new String(keytool.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
-                .isZero();
-        KeyStore keys = KeyStore.getInstance("PKCS12");
-        try (var in = Files.newInputStream(store)) {
-            keys.load(in, "changeit".toCharArray());
-        }
-        KeyManagerFactory managers = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-        managers.init(keys, "changeit".toCharArray());
-        SSLContext context = SSLContext.getInstance("TLS");
-        context.init(managers.getKeyManagers(), null, null);
-        return context;
     }
 
     private static CheckResult get(String url) throws InterruptedException {

@@ -80,7 +80,7 @@ class TcpCheckTest {
     @Test
     @Tag("verify")
     void sendsConfiguredServerNameInTlsHandshake(@TempDir Path dir) throws Exception {
-        var factory = HttpCheckTest.selfSigned(dir).getServerSocketFactory();
+        var factory = SelfSignedTls.context(dir).getServerSocketFactory();
         try (var server = (SSLServerSocket) factory.createServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
             var requestedNames = new LinkedBlockingQueue<String>();
             Thread.ofVirtual().start(() -> {
@@ -135,7 +135,7 @@ class TcpCheckTest {
 
     @Test
     void verifiesCertificatesForNamesWithUnderscores(@TempDir Path dir) throws Exception {
-        var factory = HttpCheckTest.selfSigned(dir).getServerSocketFactory();
+        var factory = SelfSignedTls.context(dir).getServerSocketFactory();
         try (var server = factory.createServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
             Thread.startVirtualThread(() -> {
                 while (!server.isClosed()) {
@@ -172,7 +172,7 @@ class TcpCheckTest {
     @ParameterizedTest
     @CsvSource({"TLSv1.2", "TLSv1.3"})
     void neverResumesATlsSession(String protocol, @TempDir Path dir) throws Exception {
-        var factory = HttpCheckTest.selfSigned(dir).getServerSocketFactory();
+        var factory = SelfSignedTls.context(dir).getServerSocketFactory();
         try (var server = (SSLServerSocket) factory.createServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
             server.setEnabledProtocols(new String[] {protocol});
             Thread.startVirtualThread(() -> {

@@ -4,6 +4,7 @@ import java.io.EOFException;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.ProtocolException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -52,11 +53,11 @@ public final class Http1Response {
         String first = readLine();
         int space = first.indexOf(' ');
         if (!first.startsWith("HTTP/") || space < 0) {
-            throw new IOException("malformed HTTP response \"" + first + "\"");
+            throw new ProtocolException("malformed HTTP response \"" + first + "\"");
         }
         status = first.substring(space + 1).strip();
         if (!status.matches("[0-9]{3}.*")) {
-            throw new IOException("malformed HTTP status code \"" + status + "\"");
+            throw new ProtocolException("malformed HTTP status code \"" + status + "\"");
         }
         long start = lineBytes;
         for (String line = readLine(); !line.isEmpty(); line = readLine()) {
