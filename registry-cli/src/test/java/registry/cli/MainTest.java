@@ -92,6 +92,18 @@ class MainTest {
     }
 
     @Test
+    void registersEveryDefinitionOfServiceAndDeregistersItOnce() throws IOException {
+        String first = write("a.hcl", "service { name = \"web\" check { ttl = \"1m\" } }");
+        String second = write("b.hcl", "service { name = \"WEB\" port = 80 }");
+        line.on("PUT /v1/agent/service/register", 200, "").on("PUT /v1/agent/service/deregister/web", 200, "");
+
+        assertThat(line.run("services", "register", first, second).out().lines())
+                .containsExactly("Registered service: web", "Registered service: WEB");
+        assertThat(line.run("services", "deregister", first, second))
+                .isEqualTo(new CommandLine.Result(0, "Deregistered service: web\n", ""));
+    }
+
+    @Test
     void writesEveryByteOfValueToPipe() {
         byte[] value = new byte[256];
         for (int i = 0; i < value.length; i++) {

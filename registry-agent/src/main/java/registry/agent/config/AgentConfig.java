@@ -315,6 +315,12 @@ public record AgentConfig(
         }
     }
 
+    /**
+     * The definitions from all sources, in the order in which they were read.
+     *
+     * @param services can repeat an ID. As in Consul, the last definition determines the service, but the checks of all
+     *     of them apply.
+     */
     public record Definitions(
             List<ServiceDefinition> services, List<CheckDefinition> checks, List<WatchDefinition> watches) {}
 }

@@ -15,12 +15,14 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.DefinitionBinder.Bound;
+import registry.agent.config.DefinitionBinder.BoundService;
 import registry.agent.config.Setting.Effect;
 import registry.agent.config.SourceReader.Source;
 import registry.agent.config.SourceValidator.KeyUsage;
@@ -52,6 +54,9 @@ public final class ConfigLoader {
     private final Map<String, Bound<ServiceDefinition>> services = new LinkedHashMap<>();
     private final Map<String, Bound<CheckDefinition>> checks = new LinkedHashMap<>();
     private final List<WatchDefinition> watches = new ArrayList<>();
+
+    /** Every service definition, including those that a later one has replaced in {@link #services}. */
+    private final List<BoundService> allServices = new ArrayList<>();
 
     /** Whether the loader serves {@link #report}, and therefore continues after an error. */
     private boolean isReporting;
@@ -117,22 +122,25 @@ public final class ConfigLoader {
     }
 
     /**
-     * Returns the services that the files define. The other settings are not used, but their keys and value types are
-     * validated, as are check and watch definitions.
+     * Returns the service definitions of the files in order, including those that repeat an ID. The other settings are
+     * not used, but their keys and value types are validated, as are check and watch definitions.
      */
     public static List<ServiceDefinition> servicesIn(List<String> paths) {
         var loader = new ConfigLoader(ConfigSources.files(paths, ""), HostDefaults.local());
         loader.readAll();
-        for (Bound<ServiceDefinition> service : loader.services.values()) {
-            if (service.problem().isPresent()) {
-                throw new ConfigException("%s: %s: %s"
-                        .formatted(
-                                service.source(),
-                                service.path(),
-                                service.problem().get()));
-            }
+        for (BoundService each : loader.allServices) {
+            requireRunnable(each.service());
+            each.checks().values().forEach(ConfigLoader::requireRunnable);
         }
-        return loader.services.values().stream().map(Bound::definition).toList();
+        return loader.allServices.stream()
+                .map(each -> each.service().definition())
+                .toList();
+    }
+
+    private static void requireRunnable(Bound<?> bound) {
+        bound.problem().ifPresent(problem -> {
+            throw new ConfigException("%s: %s: %s".formatted(bound.source(), bound.path(), problem));
+        });
     }
 
     /** Returns the settings of a file under their canonical keys, without its definitions. */
@@ -265,6 +273,13 @@ public final class ConfigLoader {
                         service, "service \"%s\"".formatted(service.definition().id()));
             }
         }
+        embeddedChecks().forEach((service, byId) -> {
+            for (Bound<CheckDefinition> check : byId.values()) {
+                if (check.problem().isPresent() && skipped.add(service)) {
+                    warnSkipped(check, "service \"%s\"".formatted(service));
+                }
+            }
+        });
         for (Bound<CheckDefinition> check : checks.values()) {
             String service = check.definition().serviceId();
             if (check.problem().isEmpty()) {
@@ -276,8 +291,8 @@ public final class ConfigLoader {
             }
         }
         return new Definitions(
-                services.values().stream()
-                        .map(Bound::definition)
+                allServices.stream()
+                        .map(each -> each.service().definition())
                         .filter(service -> !skipped.contains(service.id()))
                         .toList(),
                 checks.values().stream()
@@ -286,6 +301,18 @@ public final class ConfigLoader {
                         .filter(check -> !skipped.contains(check.serviceId()))
                         .toList(),
                 List.copyOf(watches));
+    }
+
+    /** Returns the last definition of each embedded check, by service ID and check ID. */
+    private Map<String, Map<String, Bound<CheckDefinition>>> embeddedChecks() {
+        Map<String, Map<String, Bound<CheckDefinition>>> byService = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+        for (BoundService each : allServices) {
+            String id = each.service().definition().id();
+            byService
+                    .computeIfAbsent(id, _ -> new TreeMap<>(String.CASE_INSENSITIVE_ORDER))
+                    .putAll(each.checks());
+        }
+        return byService;
     }
 
     private void warnSkipped(Bound<?> cause, String what) {
@@ -359,8 +386,9 @@ public final class ConfigLoader {
                         .formatted(source.name(), paths, paths.contains(",") ? "have" : "has", reason)));
         var settings = new Settings(tree, SettingsTable.CONFIG);
 
-        for (Bound<ServiceDefinition> service : binder.services(settings)) {
-            add(services, "service", service.definition().id(), service);
+        for (BoundService each : binder.services(settings)) {
+            allServices.add(each);
+            add(services, "service", each.service().definition().id(), each.service());
         }
         for (Bound<CheckDefinition> bound : binder.checks(settings)) {
             CheckDefinition check = bound.definition();
@@ -395,12 +423,15 @@ public final class ConfigLoader {
         }
     }
 
-    /** Adds a definition. If two definitions have the same ID, the later one wins, as in Consul. */
+    /** Adds a definition, and warns if it replaces a different one with the same ID. */
     private <T> void add(Map<String, Bound<T>> definitions, String kind, String id, Bound<T> next) {
         @Nullable Bound<T> previous = definitions.put(id.toLowerCase(Locale.ROOT), next);
         if (previous != null && !previous.definition().equals(next.definition())) {
-            warnings.add("%s \"%s\" is defined in both %s and %s; the latter definition is used"
-                    .formatted(kind, id, previous.source(), next.source()));
+            boolean hadChecks = previous.definition() instanceof ServiceDefinition service
+                    && !service.checks().isEmpty();
+            String keptChecks = hadChecks ? ", and the earlier checks are kept unless it reuses their IDs" : "";
+            warnings.add("%s \"%s\" is defined in both %s and %s; the latter definition is used%s"
+                    .formatted(kind, id, previous.source(), next.source(), keptChecks));
         }
     }
 
@@ -409,7 +440,7 @@ public final class ConfigLoader {
             return;
         }
         Stream.concat(
-                        services.values().stream().filter(each -> runsScripts(each.definition())),
+                        allServices.stream().map(BoundService::service).filter(each -> runsScripts(each.definition())),
                         checks.values().stream()
                                 .filter(each -> each.definition().isScript()))
                 .findFirst()

@@ -5,19 +5,20 @@ import static registry.agent.config.DefinitionValidator.skipRule;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
 import registry.agent.config.DefinitionValidator.Rule;
@@ -44,44 +45,53 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
      */
     record Bound<T>(T definition, String source, String path, Optional<String> problem) {}
 
-    List<Bound<ServiceDefinition>> services(Settings root) {
-        var services = new ArrayList<Bound<ServiceDefinition>>();
-        root.oneOrMore("service", "services").forEach((path, settings) -> {
-            var rules = new ArrayList<>(unsupportedKeys(settings));
-            ArrayNode checks = JsonNodeFactory.instance.arrayNode();
-            settings.oneOrMore("check", "checks").forEach((key, check) -> {
-                if (!check.tree().isEmpty()) {
-                    rules.addAll(unsupportedKeys(check));
-                    checks.add(normalizeCheck(path + "." + key, check));
-                }
-            });
-            settings.tree().set("checks", checks);
-            ServiceDefinition service = settings.as(ServiceDefinition.class);
-            rules.addAll(DefinitionValidator.serviceRules(service).toList());
-            services.add(bind(service, path, rules));
-            rejectIfInvalid(path, DefinitionValidator.validateTaggedAddresses(service.taggedAddresses()));
-        });
+    /**
+     * A service and its embedded checks by ID. Their problems are separate, because a later source can replace either.
+     */
+    record BoundService(Bound<ServiceDefinition> service, Map<String, Bound<CheckDefinition>> checks) {}
+
+    List<BoundService> services(Settings root) {
+        var services = new ArrayList<BoundService>();
+        root.oneOrMore("service", "services").forEach((path, settings) -> services.add(service(path, settings)));
         return services;
+    }
+
+    private BoundService service(String path, Settings settings) {
+        Map<String, Settings> embedded = settings.oneOrMore("check", "checks");
+        embedded.values().removeIf(check -> check.tree().isEmpty());
+        ArrayNode normalized = settings.tree().putArray("checks");
+        embedded.forEach((key, check) -> normalized.add(normalizeCheck(path + "." + key, check)));
+        ServiceDefinition service = settings.as(ServiceDefinition.class);
+        Bound<ServiceDefinition> bound =
+                bind(service, path, rules(settings, DefinitionValidator.serviceRules(service)));
+        var checks = new LinkedHashMap<String, Bound<CheckDefinition>>();
+        int index = 0;
+        for (Settings checkSettings : embedded.values()) {
+            CheckDefinition check = service.checks().get(index);
+            List<Rule> rules = rules(checkSettings, DefinitionValidator.serviceCheckRules(check));
+            checks.put(service.checkId(index++), bind(check, path, rules));
+        }
+        rejectIfInvalid(path, DefinitionValidator.validateTaggedAddresses(service.taggedAddresses()));
+        return new BoundService(bound, checks);
     }
 
     List<Bound<CheckDefinition>> checks(Settings root) {
         var checks = new ArrayList<Bound<CheckDefinition>>();
         root.oneOrMore("check", "checks").forEach((path, settings) -> {
-            var rules = new ArrayList<>(unsupportedKeys(settings));
             normalizeCheck(path, settings).put("name", settings.getString("name", settings.getString("id")));
             CheckDefinition check = settings.as(CheckDefinition.class);
-            rules.addAll(DefinitionValidator.standaloneCheckRules(check).toList());
-            checks.add(bind(check, path, rules));
+            checks.add(bind(check, path, rules(settings, DefinitionValidator.standaloneCheckRules(check))));
         });
         return checks;
     }
 
-    private static List<Rule> unsupportedKeys(Settings definition) {
-        return SettingsTable.settings(definition.section()).stream()
+    /** Returns a rule for each unsupported key of the definition, followed by {@code valueRules}. */
+    private static List<Rule> rules(Settings definition, Stream<Rule> valueRules) {
+        Stream<Rule> keyRules = SettingsTable.settings(definition.section()).stream()
                 .filter(setting -> setting.effect() == Effect.REJECTED && definition.has(setting.name()))
                 .map(setting -> skipRule(
-                        SourceValidator.isActive(setting, definition.tree().path(setting.name())), setting.reason()))
-                .toList();
+                        SourceValidator.isActive(setting, definition.tree().path(setting.name())), setting.reason()));
+        return Stream.concat(keyRules, valueRules).toList();
     }
 
     private <T> Bound<T> bind(T definition, String path, List<Rule> rules) {

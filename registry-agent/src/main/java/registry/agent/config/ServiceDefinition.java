@@ -37,6 +37,12 @@ public record ServiceDefinition(
         weights = weights == null ? Weights.DEFAULT : weights;
     }
 
+    /** Returns the explicit or generated ID of the check at {@code index}. */
+    public String checkId(int index) {
+        String explicit = checks.get(index).id();
+        return explicit.isEmpty() ? "service:" + id + (checks.size() > 1 ? ":" + (index + 1) : "") : explicit;
+    }
+
     /** Returns a copy with the given token, checks and weights. */
     public ServiceDefinition with(String newToken, List<CheckDefinition> newChecks, Weights newWeights) {
         return new ServiceDefinition(

@@ -182,18 +182,18 @@ record Settings(ObjectNode tree, Section section) {
 
     /**
      * Returns the definitions from a pair of keys such as {@code service} and {@code services}. The definition under
-     * {@code singular}, if any, comes before those under {@code plural}. Each key of the returned map is the path of a
-     * definition in the configuration, such as {@code services[0]}.
+     * {@code singular}, if any, comes last, as in Consul. Each key of the returned map is the path of a definition in
+     * the configuration, such as {@code services[0]}.
      */
     Map<String, Settings> oneOrMore(String singular, String plural) {
         var all = new LinkedHashMap<String, Settings>();
         var of = (Section) setting(singular).type();
-        if (tree.get(singular) instanceof ObjectNode one) {
-            all.put(singular, new Settings(one, of));
-        }
         int index = 0;
         for (JsonNode field : tree.path(plural)) {
             all.put("%s[%d]".formatted(plural, index++), new Settings((ObjectNode) field, of));
+        }
+        if (tree.get(singular) instanceof ObjectNode one) {
+            all.put(singular, new Settings(one, of));
         }
         return all;
     }

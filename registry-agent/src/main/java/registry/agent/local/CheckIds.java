@@ -1,7 +1,9 @@
 package registry.agent.local;
 
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import registry.agent.check.CheckDefinition;
 import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.ServiceDefinition;
@@ -13,27 +15,29 @@ import registry.server.state.Keys;
 public final class CheckIds {
     private CheckIds() {}
 
-    /** Returns the embedded and then the standalone checks, with their IDs and names filled in. */
+    /**
+     * Returns the embedded and then the standalone checks, with their IDs and names filled in. If a service or the node
+     * has several checks with the same ID, only the last one is returned.
+     */
     public static List<CheckDefinition> ofFiles(Definitions files) {
         List<CheckDefinition> all = new ArrayList<>();
         files.services().forEach(service -> all.addAll(ofService(service)));
         files.checks().forEach(check -> all.add(withDefaults(check)));
-        return all;
+        Map<List<String>, CheckDefinition> distinct = new LinkedHashMap<>();
+        for (CheckDefinition check : all) {
+            distinct.put(List.of(LocalTables.group(check.serviceId()), Keys.fold(check.id())), check);
+        }
+        return List.copyOf(distinct.values());
     }
 
     /** Returns the checks of a service, with the service ID set and with defaults for missing check IDs and names. */
     static List<CheckDefinition> ofService(ServiceDefinition service) {
         List<CheckDefinition> named = new ArrayList<>();
-        boolean several = service.checks().size() > 1;
-        int number = 0;
-        for (CheckDefinition check : service.checks()) {
-            number++;
-            String id = "service:" + service.id() + (several ? ":" + number : "");
+        for (int index = 0; index < service.checks().size(); index++) {
+            CheckDefinition check = service.checks().get(index);
             String name = "Service '" + service.name() + "' check";
             named.add(check.withIdentity(
-                    check.id().isEmpty() ? id : check.id(),
-                    check.name().isEmpty() ? name : check.name(),
-                    service.id()));
+                    service.checkId(index), check.name().isEmpty() ? name : check.name(), service.id()));
         }
         return named;
     }

@@ -132,17 +132,17 @@ class ConfigLoaderTest {
                         "{\"service\": {\"name\": \"b\"}, \"services\": [{\"name\": \"c\"}, {\"name\": \"d\"}]}")
                 .file("c.json", "{\"checks\": [{\"name\": \"cb\", \"ttl\": \"1m\"}]}");
         AgentConfig.Definitions definitions = sources.config().definitions();
-        assertThat(definitions.services()).extracting(ServiceDefinition::name).containsExactly("a", "b", "c", "d");
+        assertThat(definitions.services()).extracting(ServiceDefinition::name).containsExactly("a", "c", "d", "b");
         assertThat(definitions.checks()).extracting(CheckDefinition::name).containsExactly("ca", "cb");
     }
 
     @Test
-    void usesLastDefinitionOfDuplicateIdAndWarns() throws ConfigException {
+    void keepsDefinitionsOfDuplicateIdInOrderAndWarns() throws ConfigException {
         sources.file("a.json", "{\"service\": {\"name\": \"web\", \"port\": 1}}")
                 .file("b.json", "{\"service\": {\"id\": \"WEB\", \"name\": \"other\", \"port\": 2}}");
         assertThat(sources.config().definitions().services())
                 .extracting(ServiceDefinition::port)
-                .containsExactly(2);
+                .containsExactly(1, 2);
         assertThat(sources.warnings())
                 .containsExactly("service \"WEB\" is defined in both a.json and b.json; the latter definition is used");
         assertThat(sources.path("b.json").warnings())
@@ -335,7 +335,7 @@ class ConfigLoaderTest {
         assertThat(service.taggedAddresses()).containsEntry("wan", new ServiceAddress("1.2.3.4", 81));
         assertThat(service.enableTagOverride()).isTrue();
         assertThat(service.token()).isEqualTo("t");
-        assertThat(service.checks()).extracting(CheckDefinition::type).containsExactly("http", "tcp");
+        assertThat(service.checks()).extracting(CheckDefinition::type).containsExactly("tcp", "http");
     }
 
     @Test

@@ -14,6 +14,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.check.CheckDefinition;
@@ -117,6 +118,33 @@ class ConsulFilesTest {
                 .startsWith("b.hcl: service: service \"web\" is not registered: ");
         assertThatThrownBy(() -> ConfigLoader.servicesIn(List.of(directory + "/b.hcl")))
                 .isInstanceOf(ConfigException.class);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            address = "0.0.0.0" check { ttl = "1m" } | port = 80                     | true
+            check { ttl = "1m" }                     | address = "0.0.0.0"           | false
+            check { ttl = "1m" namespace = "team" }  | port = 80                     | false
+            check { ttl = "1m" namespace = "team" }  | check { ttl = "1m" id = "c" } | false
+            check { ttl = "1m" namespace = "team" }  | check { ttl = "1m" }          | true
+            """)
+    void skipsRedefinedServiceOnlyIfUnsupportedPartRemains(String first, String second, boolean isRegistered) {
+        var sources = new Sources(directory)
+                .file("a.hcl", "service { name = \"web\" %s }".formatted(first))
+                .file("b.hcl", "service { name = \"WEB\" %s }".formatted(second));
+
+        assertThat(sources.config().definitions().services()).hasSize(isRegistered ? 2 : 0);
+        assertThat(sources.warnings()).hasSize(isRegistered ? 1 : 2);
+        assertThat(sources.warnings().getFirst()).endsWith("the earlier checks are kept unless it reuses their IDs");
+    }
+
+    @Test
+    void rejectsDisabledScriptInEarlierDefinitionOfService() {
+        var sources = new Sources(directory)
+                .file("a.hcl", "service { name = \"web\" check { args = [\"true\"] interval = \"1s\" } }")
+                .file("b.hcl", "service { name = \"web\" } enable_local_script_checks = false");
+
+        assertThat(sources.loadError()).startsWith("a.hcl: Scripts are disabled");
     }
 
     @ParameterizedTest

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -107,7 +108,11 @@ public final class ServicesCommands {
                         .map(ServiceDefinition::id)
                         .toList()
                 : List.of(id);
+        var seen = new TreeSet<String>(String.CASE_INSENSITIVE_ORDER);
         for (String each : ids) {
+            if (!seen.add(each)) {
+                continue;
+            }
             agent.call(
                     "Error deregistering service \"%s\"".formatted(each),
                     "PUT",
