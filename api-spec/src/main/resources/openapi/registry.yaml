@@ -3420,9 +3420,7 @@ paths:
       operationId: coordinateDatacenters
       tags: [unsupported]
       summary: List the coordinates of datacenters
-      description: |-
-        Returns the known datacenters with empty coordinate lists, because network coordinates are not measured. As in
-        Consul, no datacenter is listed if all servers disable `ports.serf_wan`.
+      description: Returns an empty list, because network coordinates are not measured.
       parameters:
         - $ref: '#/components/parameters/pretty'
       responses:
@@ -3430,14 +3428,7 @@ paths:
           description: Success.
           content:
             application/json:
-              schema:
-                type: array
-                items:
-                  type: object
-                  properties:
-                    Datacenter: {type: string, description: Name of the datacenter.}
-                    AreaID: {type: string, description: Always `wan`.}
-                    Coordinates: {type: array, items: {}, description: Always empty.}
+              schema: {type: array, items: {}}
   /v1/coordinate/nodes:
     get:
       operationId: coordinateNodes

@@ -180,9 +180,8 @@ class AgentRoutesTest {
     }
 
     @Test
-    void datacentersAreListedWithoutCoordinates() throws IOException {
-        assertThat(api.send("GET", "/v1/coordinate/datacenters").text())
-                .isEqualTo("[{\"AreaID\":\"wan\",\"Coordinates\":[],\"Datacenter\":\"dc1\"}]");
+    void datacenterCoordinatesAreEmpty() throws IOException {
+        assertThat(get("/v1/coordinate/datacenters")).hasToString("[]");
     }
 
     @Test
@@ -206,6 +205,5 @@ class AgentRoutesTest {
 
         assertThat(get("/v1/agent/members?wan=1").findValuesAsText("Port")).containsExactly("0");
         assertThat(get("/v1/operator/keyring").findValuesAsText("WAN")).containsExactly("false");
-        assertThat(get("/v1/coordinate/datacenters")).hasToString("[]");
     }
 }

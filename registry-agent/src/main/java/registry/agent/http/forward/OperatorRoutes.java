@@ -2,9 +2,7 @@ package registry.agent.http.forward;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import registry.agent.gossip.Membership;
@@ -42,7 +40,8 @@ record OperatorRoutes(
                         this::raftConfiguration);
         RouteTable.Builder open = table.with(RequiredPermission.NONE);
         open.add("GET", "/v1/catalog/datacenters", r -> ApiResponse.json(r, datacenters()));
-        open.add("GET", "/v1/coordinate/datacenters", this::datacenterCoordinates);
+        // Tools such as Datadog's check fail on a datacenter that is listed without coordinates.
+        open.add("GET", "/v1/coordinate/datacenters", r -> ApiResponse.json(r, List.of()));
         open.add(
                 "GET",
                 "/v1/status/leader",
@@ -54,20 +53,6 @@ record OperatorRoutes(
     private List<String> datacenters() {
         return Stream.concat(Stream.of(datacenter), serverClient.datacenters().stream())
                 .toList();
-    }
-
-    /**
-     * Lists the datacenters of the WAN pool. Their coordinate lists are empty, because network coordinates are not
-     * measured.
-     */
-    private ApiResponse datacenterCoordinates(ApiRequest request) {
-        List<String> names = membership.hasWanPool() ? datacenters() : List.of();
-        return ApiResponse.json(
-                request,
-                names.stream()
-                        .map(name ->
-                                new TreeMap<>(Map.of("Datacenter", name, "AreaID", "wan", "Coordinates", List.of())))
-                        .toList());
     }
 
     /**
