@@ -18,6 +18,7 @@ tests:
       # dc2 has lost two of its three servers. Its much shorter log is not lag.
       - {series: 'consul_members_servers{job="registry",instance="b1",datacenter="dc2"}', values: 3 1x20}
       - {series: 'consul_server_isLeader{job="registry",instance="b1"}', values: 1 0x20}
+      - {series: 'consul_autopilot_healthy{job="registry",instance="b1"}', values: 1 0x20}
       - {series: 'consul_raft_last_index{job="registry",instance="b1"}', values: 50x20}
       - {series: 'consul_raft_applied_index{job="registry",instance="b1"}', values: 50x20}
     promql_expr_test:
@@ -37,6 +38,7 @@ tests:
       - {series: 'up{job="other",instance="unrelated"}', values: 0x20}
       - {series: 'consul_autopilot_healthy{instance="good"}', values: 1x20}
       - {series: 'consul_autopilot_healthy{instance="bad"}', values: 0x20}
+      - {series: 'consul_server_isLeader{instance="bad"}', values: 1x20}
       - {series: 'consul_raft_commitTime_count{instance="good"}', values: 0+10x20}
       - {series: 'consul_raft_commitTime_sum{instance="good"}', values: 0+4000x20}
       - {series: 'consul_raft_commitTime_count{instance="bad"}', values: 0+10x20}

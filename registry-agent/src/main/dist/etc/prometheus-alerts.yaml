@@ -42,7 +42,7 @@ groups:
           runbook_url: file:///usr/share/doc/registry-agent/docs/guides/servers.md#replace-a-failed-server
 
       - alert: RegistryServerUnhealthy
-        expr: consul_autopilot_healthy == 0
+        expr: consul_autopilot_healthy == 0 unless consul_server_isLeader == 0
         for: 5m
         labels:
           severity: warning

@@ -360,7 +360,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         Server server = cluster.server;
         if (server != null) {
             sink.put("rpc.queries_blocking", server.blockingQueryCount());
-            new StateGauges(server.privilegedClient(), config.node().datacenter()).read(sink);
+            new StateGauges(server, config.node().datacenter()).read(sink);
         }
         if (snapshots != null) {
             snapshots.read(sink);

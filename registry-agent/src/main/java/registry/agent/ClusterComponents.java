@@ -15,6 +15,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.agent.gossip.GossipMembership;
+import registry.agent.metrics.MeteredServer;
 import registry.agent.metrics.MeteredServerClient;
 import registry.agent.metrics.Metrics;
 import registry.agent.metrics.RaftMetrics;
@@ -128,7 +129,7 @@ final class ClusterComponents {
                     datacenters == null ? Datacenters.NONE : datacenters,
                     () -> replicationToken(storage)));
         }
-        var rpc = closer.register(createForwarder(server, storage, transport));
+        var rpc = closer.register(createForwarder(server, storage, transport, metrics));
         router = rpc;
         transport.serve(rpc.service(storage.migration::isPending));
         transport.serve(rpc.wanService(config.node().datacenter(), membership::self, storage.migration::isPending));
@@ -185,16 +186,15 @@ final class ClusterComponents {
         Runtime.getRuntime().halt(4);
     }
 
-    private LeaderForwarder createForwarder(Server localServer, NodeStorage storage, Transport transport) {
+    private LeaderForwarder createForwarder(
+            Server localServer, NodeStorage storage, Transport transport, Metrics metrics) {
+        var metered = new MeteredServer(localServer, metrics);
         WanDirectory remoteDatacenters = datacenters;
         return new LeaderForwarder(
                 remoteDatacenters == null
-                        ? localServer
+                        ? metered
                         : new QueryFailover(
-                                localServer,
-                                localServer::preparedQuery,
-                                remoteDatacenters::names,
-                                remoteDatacenters::in),
+                                metered, localServer::preparedQuery, remoteDatacenters::names, remoteDatacenters::in),
                 transport,
                 storage.node.id(),
                 IpAddresses.withPort(
@@ -281,7 +281,7 @@ final class ClusterComponents {
      * translation.
      */
     ServerClient servers(Metrics metrics) {
-        var metered = new MeteredServerClient(router, metrics);
+        var metered = new MeteredServerClient(router, metrics, config.node().server());
         return new DatacenterFailoverClient(
                 config.wan().translateAddrs()
                         ? new WanAddressTranslator(metered, config.node().datacenter())

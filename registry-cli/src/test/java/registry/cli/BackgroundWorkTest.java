@@ -186,7 +186,7 @@ class BackgroundWorkTest {
             "Filter",
             "Http2Backlog",
             "LogRateLimiter",
-            "MeteredServerClient",
+            "MeteredServer",
             "NodeStore",
             "RoundRobinQueue",
             "Series",

@@ -64,8 +64,8 @@ public interface RpcRoute {
     List<String> params();
 
     /**
-     * Returns the name of the metric in which agents record the duration of a write to this route, or empty if it is
-     * not recorded. The name is ignored for queries.
+     * Returns the name of the metric in which the executing server records the duration of a request, or empty if it is
+     * not recorded.
      */
     Optional<String> timerName();
 

@@ -359,6 +359,11 @@ public final class Server implements ServerClient, AutoCloseable {
         blockingReads.abandonBlockedReads();
     }
 
+    /** See {@link BlockingQueries#canServe}. */
+    public boolean canServe(ServerRequest query) {
+        return blockingReads.canServe(query);
+    }
+
     public int blockingQueryCount() {
         return blockingReads.waitingCount();
     }

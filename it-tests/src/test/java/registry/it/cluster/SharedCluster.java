@@ -1,5 +1,6 @@
 package registry.it.cluster;
 
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import registry.it.Cluster;
 import registry.it.Node;
@@ -25,7 +26,11 @@ public final class SharedCluster {
     public static synchronized Cluster healthy() {
         Cluster shared = cluster;
         if (shared == null) {
-            shared = Cluster.of(3).clients(2).with("encrypt", KEY).start();
+            shared = Cluster.of(3)
+                    .clients(2)
+                    .with("encrypt", KEY)
+                    .with("telemetry", Map.of("prometheus_retention_time", "1h"))
+                    .start();
             Runtime.getRuntime().addShutdownHook(new Thread(shared::close));
             cluster = shared;
         }

@@ -95,6 +95,7 @@ final class MonitoringIT {
             Set<String> pending = queries();
             pending.add("consul_serf_member_join >= 2");
             pending.add("consul_gossip_tolerated_pause == 35000");
+            pending.add("min(consul_autopilot_healthy) == 1 and count(consul_server_isLeader) == 2");
             pending.add("consul_rpc_queries_blocking > 0");
             await().pollInterval(Duration.ofMillis(250))
                     .ignoreExceptionsInstanceOf(IOException.class)
@@ -129,6 +130,16 @@ final class MonitoringIT {
                         agent.get("/v1/agent/metrics?format=prometheus").text());
             }
             assertEachMetricHasHelp(controller.get("/metrics", WAIT_TIMEOUT).text());
+
+            second.kill();
+            await().untilAsserted(() -> assertThat(first.get("/v1/agent/metrics?format=prometheus")
+                            .text()
+                            .lines())
+                    .as("gauges without a quorum")
+                    .contains(
+                            "consul_server_isLeader 0",
+                            "consul_autopilot_healthy 0",
+                            "consul_autopilot_failure_tolerance 0"));
         }
     }
 

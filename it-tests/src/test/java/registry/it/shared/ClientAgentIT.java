@@ -6,7 +6,13 @@ import static org.awaitility.Awaitility.await;
 import java.io.ByteArrayOutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -60,6 +66,55 @@ final class ClientAgentIT {
         Response restored = secondClient.client().upload("/v1/snapshot", file);
         assertThat(restored.status()).as(restored.text()).isEqualTo(200);
         assertThat(firstClient.get("/v1/kv/saved?raw&consistent").text()).isEqualTo("before");
+    }
+
+    @Test
+    void requestsAreRecordedOnceByTheServerThatExecutesThem() throws Exception {
+        firstClient.put("/v1/kv/metered/large", "x".repeat(500_000));
+        for (Node sender : Stream.concat(cluster.servers().stream(), Stream.of(firstClient))
+                .toList()) {
+            Supplier<Node> leader = cluster::awaitLeader;
+            assertCountedOnlyBy(leader, "kvs_apply_count", () -> sender.put("/v1/kv/metered/small", "x"));
+            assertCountedOnlyBy(leader, "txn_apply_count", () -> sender.put("/v1/txn", """
+                    [{"KV": {"Verb": "delete", "Key": "metered/missing"}}]"""));
+            for (String key : List.of("small", "small?consistent", "small?index=1", "missing", "large")) {
+                assertCountedOnlyBy(leader, "rpc_query", () -> sender.get("/v1/kv/metered/" + key));
+            }
+            if (sender.isServer()) {
+                assertCountedOnlyBy(() -> sender, "rpc_query", () -> sender.get("/v1/kv/metered/small?stale"));
+            }
+            assertCountedOnlyBy(() -> sender, "client_rpc", () -> sender.get("/v1/kv/metered/small"));
+        }
+        firstClient.put("/v1/kv/metered/large", "");
+    }
+
+    /** Repeats the measurement if an election or an agent's own request disturbs it. */
+    private static void assertCountedOnlyBy(Supplier<Node> recorder, String metric, ThrowingRunnable request) {
+        int requests = 3;
+        await().pollDelay(Duration.ZERO).untilAsserted(() -> {
+            Node node = recorder.get();
+            Map<Node, Double> expected = scrape(metric);
+            expected.merge(node, (double) requests, Double::sum);
+            for (int i = 0; i < requests; i++) {
+                request.run();
+            }
+            assertThat(scrape(metric)).as(metric).isEqualTo(expected);
+        });
+    }
+
+    private static Map<Node, Double> scrape(String metric) throws Exception {
+        String prefix = "consul_" + metric + " ";
+        var values = new HashMap<Node, Double>();
+        for (Node node : cluster.nodes()) {
+            String exposition = node.get("/v1/agent/metrics?format=prometheus").text();
+            double value = exposition
+                    .lines()
+                    .filter(line -> line.startsWith(prefix))
+                    .mapToDouble(line -> Double.parseDouble(line.substring(prefix.length())))
+                    .sum();
+            values.put(node, value);
+        }
+        return values;
     }
 
     /** Verifies that callers cannot mistake an unreachable cluster for an empty result. */

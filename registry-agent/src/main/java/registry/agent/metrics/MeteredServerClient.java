@@ -1,27 +1,23 @@
 package registry.agent.metrics;
 
-import java.util.Map;
-import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 
-/** A {@link ServerClient} decorator that counts requests and measures the latency of writes. */
+/** A {@link ServerClient} decorator that counts the requests that this agent sends, and their failures. */
 public final class MeteredServerClient implements ServerClient.Forwarding {
     private final ServerClient serverClient;
-    private final Metrics metrics;
-    private final Series queries;
+    private final boolean isServer;
     private final Series calls;
-    private final Map<String, Series> timers = new ConcurrentHashMap<>();
+    private final Series failures;
 
-    public MeteredServerClient(ServerClient serverClient, Metrics metrics) {
+    public MeteredServerClient(ServerClient serverClient, Metrics metrics, boolean isServer) {
         this.serverClient = serverClient;
-        this.metrics = metrics;
-        queries = metrics.counter("rpc.query");
+        this.isServer = isServer;
         calls = metrics.counter("client.rpc");
+        failures = metrics.counter("client.rpc.failed");
     }
 
     @Override
@@ -31,18 +27,15 @@ public final class MeteredServerClient implements ServerClient.Forwarding {
 
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
-        if (!request.isWrite()) {
-            queries.count();
-            return callAndCount(request);
-        }
-        Optional<String> name = request.route().timerName();
-        long startNanos = System.nanoTime();
+        calls.count();
         try {
-            return callAndCount(request);
-        } finally {
-            if (name.isPresent()) {
-                timers.computeIfAbsent(name.get(), metrics::sample).measureSince(startNanos);
+            return serverClient.call(request);
+        } catch (ApiException e) {
+            // Consul counts ACL denials only on client agents.
+            if (e.kind().httpStatus() >= 500 || (e.kind() == ApiException.Kind.FORBIDDEN && !isServer)) {
+                failures.count();
             }
+            throw e;
         }
     }
 
@@ -50,22 +43,8 @@ public final class MeteredServerClient implements ServerClient.Forwarding {
     public @Nullable ApiResponse tryQuery(ServerRequest request) {
         ApiResponse response = serverClient.tryQuery(request);
         if (response != null) {
-            queries.count();
             calls.count();
         }
         return response;
-    }
-
-    private ApiResponse callAndCount(ServerRequest request) throws InterruptedException {
-        calls.count();
-        try {
-            return serverClient.call(request);
-        } catch (ApiException e) {
-            // Client errors (4xx) do not count as failed RPCs.
-            if (e.kind().httpStatus() >= 500) {
-                metrics.counter("client.rpc.failed").count();
-            }
-            throw e;
-        }
     }
 }

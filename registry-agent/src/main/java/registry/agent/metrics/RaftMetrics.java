@@ -25,7 +25,7 @@ public final class RaftMetrics implements RaftListener {
     }
 
     @Override
-    public void quorumChecked(long millis) {
+    public void followerChecked(long millis) {
         lastContact.add(millis);
     }
 

@@ -6,14 +6,14 @@ import registry.api.AutopilotState;
 import registry.api.HealthSummary;
 import registry.api.json.Json;
 import registry.rpc.Consistency;
-import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.Server;
 import registry.server.health.UiEndpoint;
 import registry.server.health.summary.HealthSummaryEndpoint;
 import registry.server.operator.OperatorEndpoint;
 
-/** Gauges for the size of this server's state store and, on the leader, for Autopilot and service health. */
-public record StateGauges(ServerClient server, String datacenter) implements Metrics.Gauges {
+/** Gauges for the size of this server's state store, for Autopilot and for service health. */
+public record StateGauges(Server server, String datacenter) implements Metrics.Gauges {
     private static final ServerRequest COUNTS =
             ServerRequest.of(UiEndpoint.COUNTS).with(Consistency.STALE);
 
@@ -27,17 +27,23 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
      */
     @Override
     public void read(Sink sink) {
+        boolean knowsLeader = server.leaderAddress().isPresent();
+        if (!knowsLeader) {
+            // Without these values, alerts on Autopilot would resolve when the quorum is lost.
+            putAutopilot(sink, /* isHealthy= */ false, /* failureTolerance= */ 0);
+        }
         try {
-            var counts = Json.read(server.call(COUNTS).body(), UiEndpoint.Counts.class);
+            var counts = Json.read(server.privilegedClient().call(COUNTS).body(), UiEndpoint.Counts.class);
             var labels = new String[] {"datacenter", datacenter};
             sink.put("state.kv_entries", counts.kvEntries(), labels);
             sink.put("state.nodes", counts.nodes(), labels);
             sink.put("state.service_instances", counts.serviceInstances(), labels);
             sink.put("state.services", counts.services(), labels);
-            var health = Json.read(server.call(SERVERS).body(), AutopilotState.class);
-            sink.put("autopilot.healthy", health.healthy() ? 1 : 0);
-            sink.put("autopilot.failure_tolerance", health.failureTolerance());
-            readHealth(sink);
+            if (knowsLeader) {
+                var health = Json.read(server.privilegedClient().call(SERVERS).body(), AutopilotState.class);
+                putAutopilot(sink, health.healthy(), health.failureTolerance());
+                readHealth(sink);
+            }
         } catch (ApiException notTheLeader) {
             return;
         } catch (InterruptedException e) {
@@ -45,9 +51,15 @@ public record StateGauges(ServerClient server, String datacenter) implements Met
         }
     }
 
+    private static void putAutopilot(Sink sink, boolean isHealthy, int failureTolerance) {
+        sink.put("autopilot.healthy", isHealthy ? 1 : 0);
+        sink.put("autopilot.failure_tolerance", failureTolerance);
+    }
+
     /** Reports whether the cluster is healthy, and how many services are down, flapping, degraded or in maintenance. */
     private void readHealth(Sink sink) throws InterruptedException {
-        HealthSummary summary = Json.read(server.call(SUMMARY).body(), HealthSummary.class);
+        HealthSummary summary =
+                Json.read(server.privilegedClient().call(SUMMARY).body(), HealthSummary.class);
         sink.put("health.healthy", summary.state() == HealthSummary.State.HEALTHY ? 1 : 0);
         for (var state : List.of("down", "flapping", "degraded", "maintenance")) {
             sink.put(

@@ -4,20 +4,27 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
+import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_MILLIS;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.agent.SingleServer;
 import registry.agent.config.AgentConfig.MetricsTargets;
 import registry.agent.config.AgentConfig.Telemetry;
 import registry.agent.gossip.protocol.GossipMetric;
@@ -29,6 +36,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.catalog.CatalogEndpoint;
+import registry.server.config.AclConfig;
 import registry.server.kv.KvEndpoint;
 import registry.server.session.SessionEndpoint;
 
@@ -195,7 +203,7 @@ class MetricsTest {
                         # HELP consul_runtime_alloc_bytes Bytes of heap in use, including garbage that has not been collected yet.
                         # TYPE consul_runtime_alloc_bytes gauge
                         consul_runtime_alloc_bytes{pool="a"} 5
-                        # HELP consul_rpc_query Number of reads that this agent has sent to the servers.
+                        # HELP consul_rpc_query Number of reads that this server has executed, including blocking queries.
                         # TYPE consul_rpc_query counter
                         consul_rpc_query 2
                         # HELP consul_api_http Duration of HTTP requests in milliseconds, including the time that blocking queries wait. The path label is the route with underscores instead of slashes, such as v1_kv_.
@@ -205,7 +213,7 @@ class MetricsTest {
                         consul_api_http{method="GET",path="a\\"b\\\\",quantile="0.99"} 1.5
                         consul_api_http_sum{method="GET",path="a\\"b\\\\"} 1.5
                         consul_api_http_count{method="GET",path="a\\"b\\\\"} 1
-                        # HELP consul_kvs_apply Duration in milliseconds of KV writes through this agent.
+                        # HELP consul_kvs_apply Duration in milliseconds of KV writes. Reported by the leader.
                         # TYPE consul_kvs_apply summary
                         consul_kvs_apply{quantile="0.5"} 50
                         consul_kvs_apply{quantile="0.9"} 90
@@ -230,7 +238,7 @@ class MetricsTest {
         raft.electionStarted();
         raft.electionWon();
         raft.committed(2_500_000);
-        raft.quorumChecked(40);
+        raft.followerChecked(40);
         assertThat(metrics.prometheus())
                 .contains(
                         "consul_raft_apply 1\n",
@@ -242,28 +250,52 @@ class MetricsTest {
     }
 
     @Test
-    void measuresWritesUnderConsulNames() throws InterruptedException {
-        Metrics metrics = metrics(plain());
-        var metered = new MeteredServerClient(new StubServers(), metrics);
-        metered.call(DESTROY);
-        metered.call(ServerRequest.of(KvEndpoint.PUT, "k"));
-        assertThat(metrics.report().samples())
-                .extracting(Metrics.Interval::name)
-                .containsExactly("consul.kvs.apply", "consul.session.apply");
+    void serverRecordsOnlyRequestsThatItExecutes(@TempDir Path directory) throws Exception {
+        Metrics metrics = metrics(new Telemetry(Duration.ofSeconds(60), "", "consul", true, MetricsTargets.NONE));
+        ServerRequest write = ServerRequest.of(KvEndpoint.PUT, "k");
+        ServerRequest read = ServerRequest.of(KvEndpoint.GET, "k");
+        MeteredServer metered;
+        try (var single = new SingleServer(directory, UUID.randomUUID().toString(), AclConfig.OFF)) {
+            await().until(single.server.consensus()::isReadyLeader);
+            metered = new MeteredServer(single.server, metrics);
+            metered.call(write);
+            var watch = new FutureTask<>(
+                    () -> metered.call(read.waiting(metered.call(read).index(), WAIT_TIMEOUT)));
+            Thread.startVirtualThread(watch);
+            await().until(() -> single.server.blockingQueryCount() == 1);
+            assertThat(metrics.prometheus()).contains("consul_rpc_query 2\n");
+            metered.call(ServerRequest.of(KvEndpoint.DELETE, "k"));
+            watch.get();
+            assertThatThrownBy(() -> metered.call(DESTROY)).isInstanceOf(ApiException.class);
+        }
+
+        assertThat(metered.tryQuery(read)).isNull();
+        for (ServerRequest request : List.of(read, write)) {
+            assertThatThrownBy(() -> metered.call(request)).hasMessageContaining("No cluster leader");
+        }
+
+        assertThat(metrics.prometheus())
+                .contains("consul_rpc_query 2\n", "consul_kvs_apply_count 2\n", "consul_session_apply_count 1\n");
     }
 
-    @Test
-    void countsRpcsAndFailures() throws InterruptedException {
+    @ParameterizedTest
+    @CsvSource({"false, 4", "true, 2"})
+    void countsRpcsAndFailures(boolean isServer, int failures) throws InterruptedException {
         Metrics metrics = metrics(new Telemetry(Duration.ofSeconds(60), "", "consul", true, MetricsTargets.NONE));
-        var succeeding = new MeteredServerClient(new StubServers(), metrics);
+        var succeeding = new MeteredServerClient(new StubServers(), metrics, isServer);
         succeeding.call(DESTROY);
-        for (ApiException error : List.of(ApiException.noLeader(), ApiException.notFound("x"))) {
-            var failing = new MeteredServerClient(new Failing(error), metrics);
+        assertThat(metrics.prometheus()).contains("consul_client_rpc_failed 0\n");
+        for (ApiException error : List.of(
+                ApiException.noLeader(),
+                ApiException.notFound("x"),
+                new ApiException(ApiException.Kind.FORBIDDEN, "x"))) {
+            var failing = new MeteredServerClient(new Failing(error), metrics, isServer);
             assertThatThrownBy(() -> failing.call(DESTROY)).isSameAs(error);
             ServerRequest read = ServerRequest.of(CatalogEndpoint.NODES);
             assertThatThrownBy(() -> failing.call(read)).isSameAs(error);
         }
-        assertThat(metrics.prometheus()).contains("consul_client_rpc 5\n", "consul_client_rpc_failed 2\n");
+        assertThat(metrics.prometheus())
+                .contains("consul_client_rpc 7\n", "consul_client_rpc_failed " + failures + "\n");
     }
 
     private static final class Failing extends StubServers {

@@ -151,7 +151,11 @@ public final class JraftNode implements AutoCloseable {
         storage.hardState().onElection(listener::electionStarted);
         NodeManager.getInstance().addAddress(self.getEndpoint());
         String name = node.getNodeId().toString();
-        RaftTimers.register(name, config.options().electionTimeoutMillis(), members::shouldCheckQuorum);
+        RaftTimers.register(
+                name,
+                config.options().electionTimeoutMillis(),
+                members::shouldCheckQuorum,
+                members::reportFailedPreVote);
         if (!node.init(JraftOptions.of(name, config, services, initialVoters, fsm))) {
             close();
             throw new IOException("failed to start Raft; see the preceding log messages for the cause");

@@ -9,11 +9,11 @@ public interface RaftListener {
     default void committed(long nanos) {}
 
     /**
-     * Reports that the leader has checked its contact with a quorum. {@code millis} is the time since a quorum last
-     * responded. Not called if this server is the only voter.
+     * Reports the time since a voting follower last responded. The leader calls this for each one in its quorum check.
      */
-    default void quorumChecked(long millis) {}
+    default void followerChecked(long millis) {}
 
+    /** Reports an election that this server has started, even if it ended with the pre-vote. */
     default void electionStarted() {}
 
     default void electionWon() {}

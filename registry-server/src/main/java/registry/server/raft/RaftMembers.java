@@ -228,9 +228,7 @@ public record RaftMembers(
         long quorumContactMillis;
         try {
             quorumContactMillis = millisSinceQuorumContact();
-            if (node.listPeers().size() > 1) {
-                listener.quorumChecked(quorumContactMillis);
-            }
+            reportFollowerContacts();
         } catch (IllegalStateException noLongerLeader) {
             return true;
         }
@@ -238,6 +236,26 @@ public record RaftMembers(
         int backoffFactor = RaftTimers.factor(node.getNodeId().toString());
         return quorumContactMillis <= timeoutMillis / 2
                 || quorumContactMillis > backoffFactor * ((long) timeoutMillis + STEP_DOWN_MARGIN_MILLIS);
+    }
+
+    private void reportFollowerContacts() {
+        // A follower that has not responded to this leader has been silent for the whole term.
+        long termMillis = services.storage().hardState().millisInTerm();
+        for (PeerId voter : node.listPeers()) {
+            if (!voter.equals(self)) {
+                listener.followerChecked(Math.min(termMillis, millisSinceLastContact(voter)));
+            }
+        }
+    }
+
+    /**
+     * Reports an election if this voter still has no leader when its election timer fires. JRaft has no callback for
+     * pre-votes, and {@link HardState} sees only the pre-votes that reach a quorum.
+     */
+    void reportFailedPreVote() {
+        if (node.query(() -> leaderId().isEmpty() && node.knownConfiguration().contains(self), false)) {
+            listener.electionStarted();
+        }
     }
 
     /**

@@ -37,26 +37,29 @@ public final class RaftTimers implements RaftTimerFactory {
 
     private static final String NODE_NAME_PREFIX = "Timer-";
 
-    private static final Map<String, ElectionBackoff> BACKOFFS = new ConcurrentHashMap<>();
+    private record Registration(ElectionBackoff backoff, BooleanSupplier shouldCheckQuorum, Runnable onElectionTimer) {
+        static final Registration NONE = new Registration(ElectionBackoff.NONE, () -> true, () -> {});
+    }
 
-    /** The condition that must be true before a node runs its quorum check. The map is keyed by JRaft node ID. */
-    private static final Map<String, BooleanSupplier> QUORUM_CHECK_CONDITIONS = new ConcurrentHashMap<>();
+    /** The running nodes by JRaft node ID. JRaft creates this factory itself, and passes it only a timer's name. */
+    private static final Map<String, Registration> NODES = new ConcurrentHashMap<>();
 
     /**
      * Sets up the timers of a node that is about to start.
      *
-     * @param condition postpones the quorum check while it is false. That check makes a leader step down if it has lost
-     *     contact with a quorum.
+     * @param shouldCheckQuorum postpones the quorum check while it is false. That check makes a leader step down if it
+     *     has lost contact with a quorum.
+     * @param onElectionTimer runs on a follower once per election timeout, before JRaft checks for a silent leader
      */
-    static void register(String name, int electionTimeoutMillis, BooleanSupplier condition) {
-        BACKOFFS.put(name, new ElectionBackoff(electionTimeoutMillis));
-        QUORUM_CHECK_CONDITIONS.put(name, condition);
+    static void register(
+            String name, int electionTimeoutMillis, BooleanSupplier shouldCheckQuorum, Runnable onElectionTimer) {
+        NODES.put(
+                name, new Registration(new ElectionBackoff(electionTimeoutMillis), shouldCheckQuorum, onElectionTimer));
     }
 
     /** Removes the state of a node that has stopped. */
     static void unregister(String name) {
-        QUORUM_CHECK_CONDITIONS.remove(name);
-        BACKOFFS.remove(name);
+        NODES.remove(name);
     }
 
     /** Returns the node's current multiplier for election and step-down timeouts. */
@@ -70,7 +73,11 @@ public final class RaftTimers implements RaftTimerFactory {
     }
 
     private static ElectionBackoff backoffFor(String name) {
-        return BACKOFFS.getOrDefault(nodeName(name), ElectionBackoff.NONE);
+        return registration(name).backoff();
+    }
+
+    private static Registration registration(String name) {
+        return NODES.getOrDefault(nodeName(name), Registration.NONE);
     }
 
     /**
@@ -83,7 +90,10 @@ public final class RaftTimers implements RaftTimerFactory {
 
     @Override
     public Timer getElectionTimer(boolean shared, String name) {
-        return new BackoffTimer(backoffFor(name), false, () -> true);
+        return new BackoffTimer(backoffFor(name), false, () -> {
+            registration(name).onElectionTimer().run();
+            return true;
+        });
     }
 
     @Override
@@ -93,11 +103,10 @@ public final class RaftTimers implements RaftTimerFactory {
 
     @Override
     public Timer getStepDownTimer(boolean shared, String name) {
-        String node = nodeName(name);
-        return new BackoffTimer(backoffFor(name), false, () -> {
-            BooleanSupplier condition = QUORUM_CHECK_CONDITIONS.get(node);
-            return condition == null || condition.getAsBoolean();
-        });
+        return new BackoffTimer(
+                backoffFor(name),
+                false,
+                () -> registration(name).shouldCheckQuorum().getAsBoolean());
     }
 
     @Override

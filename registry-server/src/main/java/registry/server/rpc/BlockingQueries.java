@@ -119,6 +119,11 @@ public final class BlockingQueries implements AutoCloseable {
         return responder.respondNow(request);
     }
 
+    /** Returns whether this server can currently satisfy the consistency mode of a read. */
+    public boolean canServe(ServerRequest request) {
+        return responder.canServe(request, store.current());
+    }
+
     /** Returns the number of blocking queries that are waiting for a change. */
     public int waitingCount() {
         return waitingCount.get();
@@ -142,7 +147,7 @@ public final class BlockingQueries implements AutoCloseable {
         Duration maxWait = request.maxWait();
         long deadlineNanos = System.nanoTime() + (maxWait.isNegative() ? 0 : maxWait.toNanos());
         CompiledPolicy rules = CompiledPolicy.ALL;
-        if (responder.canServe(request, store.current())) {
+        if (canServe(request)) {
             State state = store.current();
             rules = access.caller(state, request).rules();
             if (Long.compareUnsigned(readPlan.aclIndex(state), request.minIndex()) > 0) {

@@ -249,7 +249,9 @@ public final class RpcServer implements PeerConnection.Handler {
             request.reply(RpcCodec.encodeResponse(immediate));
             return;
         }
-        new RemoteCall(request, nonBlocking, minIndex).admit(reads, bytes);
+        var call = new RemoteCall(request, nonBlocking, minIndex);
+        call.fastPathResponse = immediate;
+        call.admit(reads, bytes);
     }
 
     private static ApiResponse requireChanged(ApiResponse response, long knownIndex) {
@@ -286,6 +288,9 @@ public final class RpcServer implements PeerConnection.Handler {
         /** The attempt ID of a read. A write has its own key, because it cannot be canceled by ID. */
         private final Object key;
 
+        /** A response that the fast path built but could not send in one frame, or null if the read has yet to run. */
+        private @Nullable ApiResponse fastPathResponse;
+
         /** The body to send in chunks, or null if the response fits in one frame. */
         private @Nullable StreamingBody content;
 
@@ -319,6 +324,7 @@ public final class RpcServer implements PeerConnection.Handler {
             if (permit != null) {
                 start(permit);
             } else if (isSmallWrite || connection.activeBytes() <= MAX_QUEUED_BYTES) {
+                fastPathResponse = null; // A queued call has no memory reserved for it.
                 request.release(CALL_BYTES / 2 + serverRequest.heapBytes());
                 THREADS.execute(() -> awaitMemory(quota, bytes));
             } else {
@@ -376,7 +382,9 @@ public final class RpcServer implements PeerConnection.Handler {
         private byte[] read() throws InterruptedException {
             cancellation.begin();
             try {
-                ApiResponse reply = requireChanged(reply(frame, serverRequest), knownIndex);
+                ApiResponse reply = fastPathResponse != null
+                        ? fastPathResponse
+                        : requireChanged(reply(frame, serverRequest), knownIndex);
                 content = reply.content();
                 return RpcCodec.encodeResponse(reply);
             } finally {

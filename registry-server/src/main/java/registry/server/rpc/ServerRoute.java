@@ -174,10 +174,7 @@ public final class ServerRoute<E> implements RpcRoute {
         return new ServerRoute<>(kind, method, path, params, flags, timerName, handler, changed);
     }
 
-    /**
-     * Returns a copy of this write route with a latency metric. Agents record the duration of each request in that
-     * metric.
-     */
+    /** Returns a copy of this write route with a {@linkplain #timerName latency metric}. */
     public ServerRoute<E> timedAs(String metric) {
         return new ServerRoute<>(kind, method, path, params, flags, metric, handler, query);
     }

@@ -68,8 +68,8 @@ class ElectionBackoffTest {
 
     @Test
     void appliesBackoffToTimersOfSameNodeOnly() throws Exception {
-        RaftTimers.register("<a>", 1_000, () -> true);
-        RaftTimers.register("<b>", 1_000, () -> true);
+        RaftTimers.register("<a>", 1_000, () -> true, () -> {});
+        RaftTimers.register("<b>", 1_000, () -> true, () -> {});
         var timers = new RaftTimers();
         Timer votes = timers.getVoteTimer(false, "JRaft-VoteTimer-<a>");
         measureDelayMillis(votes, 1);
@@ -90,7 +90,7 @@ class ElectionBackoffTest {
     @Test
     void postponesQuorumCheckUntilConditionHolds() throws Exception {
         var checks = new AtomicInteger();
-        RaftTimers.register("<c>", 1_000, () -> checks.incrementAndGet() == 4);
+        RaftTimers.register("<c>", 1_000, () -> checks.incrementAndGet() == 4, () -> {});
         try {
             Timer stepDownTimer = new RaftTimers().getStepDownTimer(false, "JRaft-StepDownTimer-<c>");
             assertThat(measureDelayMillis(stepDownTimer, 50)).isGreaterThanOrEqualTo(200);

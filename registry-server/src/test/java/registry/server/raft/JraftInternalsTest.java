@@ -23,7 +23,7 @@ class JraftInternalsTest {
             var isChecked = new AtomicBoolean();
 
             RaftTimers.register(
-                    new NodeId(JraftOptions.GROUP, self).toString(), 1_000, () -> isChecked.getAndSet(true));
+                    new NodeId(JraftOptions.GROUP, self).toString(), 1_000, () -> isChecked.getAndSet(true), () -> {});
 
             await().untilTrue(isChecked);
         }

@@ -10,6 +10,7 @@ import static registry.testsupport.Waits.awaitWakeUp;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.lang.reflect.Field;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -27,6 +28,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
@@ -201,9 +204,39 @@ class RaftClusterTest {
     }
 
     @Test
-    void leaderReportsLastQuorumContact() {
-        await().until(() -> members.values().stream().anyMatch(leader -> leader.quorumMillis >= 0));
-        assertThat(members.values()).allMatch(member -> member.quorumMillis < 20_000);
+    void leaderReportsLastContactOfFollowerOutsideTheQuorum() {
+        leader().stop();
+
+        await().until(() -> leader().maxContactMillis.get() > 4L * electionTimeoutMillis);
+
+        assertThat(leader().maxContactMillis.get())
+                .isLessThan(ManagementFactory.getRuntimeMXBean().getUptime());
+    }
+
+    @Test
+    void reportsElectionsOnlyWhileThereIsNoLeader() throws IOException {
+        Member survivor = leader();
+        List<Member> stopped = others(survivor);
+        Member nonVoter = new Member("n4");
+        members.put("n4", nonVoter);
+        nonVoter.start(List.of());
+
+        stopped.forEach(Member::stop);
+        int before = survivor.elections.get();
+        await().until(() -> survivor.elections.get() >= before + 3);
+
+        for (Member member : stopped) {
+            member.open();
+            member.start(List.of());
+        }
+        var previous = new AtomicInteger();
+        await().during(Duration.ofMillis(4L * electionTimeoutMillis)).until(() -> {
+            int total = members.values().stream()
+                    .mapToInt(member -> member.elections.get())
+                    .sum();
+            return previous.getAndSet(total) == total;
+        });
+        assertThat(nonVoter.elections).hasValue(0);
     }
 
     /** The first election must start without waiting for the election timeout, which this test sets to one minute. */
@@ -662,7 +695,8 @@ class RaftClusterTest {
         private volatile boolean running;
         private volatile boolean mayVote = true;
         private volatile String fatalError = "";
-        private volatile long quorumMillis = -1;
+        private final AtomicLong maxContactMillis = new AtomicLong();
+        private final AtomicInteger elections = new AtomicInteger();
 
         Member(String name) throws IOException {
             dir = tmp.resolve(name);
@@ -696,8 +730,13 @@ class RaftClusterTest {
                     () -> mayVote,
                     new RaftListener() {
                         @Override
-                        public void quorumChecked(long millis) {
-                            quorumMillis = millis;
+                        public void followerChecked(long millis) {
+                            maxContactMillis.accumulateAndGet(millis, Math::max);
+                        }
+
+                        @Override
+                        public void electionStarted() {
+                            elections.incrementAndGet();
                         }
                     });
             addresses.put(raftId, transport.listen(new InetSocketAddress("127.0.0.1", 0)));
