@@ -43,6 +43,7 @@
     <awaitility.version>4.3.0</awaitility.version>
     <axe-core.version>4.11.3</axe-core.version>
     <commons-compress.version>1.28.0</commons-compress.version>
+    <disruptor.version>4.0.0</disruptor.version>
     <dnsjava.version>3.7.1</dnsjava.version>
     <dropwizard-metrics.version>4.2.40</dropwizard-metrics.version>
     <!-- "+" followed by the commit ID. The Makefile sets this property. -->
@@ -53,23 +54,24 @@
     <graalvm.version>25.0.2</graalvm.version>
     <jackson.version>2.23.1</jackson.version>
     <javalin.version>7.2.4</javalin.version>
+    <jctools.version>4.0.7</jctools.version>
     <jetty.version>12.1.16</jetty.version>
     <jgroups.version>5.5.7.Final</jgroups.version>
     <jraft.version>1.4.1</jraft.version>
     <json-schema-validator.version>1.5.9</json-schema-validator.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
+    <kotlin.version>2.5.0</kotlin.version>
     <logback.version>1.6.10</logback.version>
     <nullaway.version>0.14.4</nullaway.version>
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
     <pcollections.version>5.0.0</pcollections.version>
-    <!-- Later versions warn about the generated code of JRaft. See ADR 7. -->
-    <protobuf.version>3.25.5</protobuf.version>
+    <protobuf.version>4.37.1</protobuf.version>
     <aws-sdk.version>2.59.16</aws-sdk.version>
     <httpcore.version>5.4.4</httpcore.version>
     <msgpack.version>0.9.12</msgpack.version>
     <nimbus-jose-jwt.version>10.10</nimbus-jose-jwt.version>
-    <re2j.version>1.8</re2j.version>
+    <re2j.version>1.9</re2j.version>
     <rocksdb.version>11.8.1</rocksdb.version>
     <slf4j.version>2.0.20</slf4j.version>
     <swagger-parser.version>2.1.49</swagger-parser.version>
@@ -92,7 +94,7 @@
     <!-- The timeout of each test and lifecycle method. A separate thread lets JUnit abandon a method that ignores interrupts. -->
     <test.timeout>10m</test.timeout>
     <test.junit>-Djunit.jupiter.execution.timeout.default=${test.timeout} -Djunit.jupiter.execution.timeout.thread.mode.default=separate_thread -Djunit.jupiter.execution.timeout.mode=disabled_on_debug</test.junit>
-    <test.jvm>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC -XX:TieredStopAtLevel=${test.compilerLevel} -XX:MetaspaceSize=128m -Xmx1g</test.jvm>
+    <test.jvm>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -Dcom.google.protobuf.use_unsafe_pre22_gencode=true -XX:+UseSerialGC -XX:TieredStopAtLevel=${test.compilerLevel} -XX:MetaspaceSize=128m -Xmx1g</test.jvm>
     <!-- Error Prone's default checks and NullAway. With -Werror, every warning fails `make lint`. This must be a single argument.
          These checks are off:
            AddressSelection             reports every literal loopback address
@@ -270,6 +272,23 @@
             <artifactId>*</artifactId>
           </exclusion>
         </exclusions>
+      </dependency>
+      <!-- These two replace JRaft's outdated dependencies. See ADR 7. -->
+      <dependency>
+        <groupId>com.lmax</groupId>
+        <artifactId>disruptor</artifactId>
+        <version>${disruptor.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.jctools</groupId>
+        <artifactId>jctools-core</artifactId>
+        <version>${jctools.version}</version>
+      </dependency>
+      <!-- Javalin's version makes vulnerability scanners report CVE-2026-53914, which affects only Kotlin's build tools. -->
+      <dependency>
+        <groupId>org.jetbrains.kotlin</groupId>
+        <artifactId>kotlin-stdlib</artifactId>
+        <version>${kotlin.version}</version>
       </dependency>
       <dependency>
         <groupId>dnsjava</groupId>

@@ -7,9 +7,9 @@ updates:
     cooldown: {default-days: 7}
     commit-message: {prefix: build}
     groups:
-      # Upgrades of Jetty, JRaft and protobuf need their own review; see ADR 2 and ADR 7 in docs/internals/adr.
+      # Upgrades of Jetty, JRaft and its libraries need their own review; see ADR 2 and ADR 7 in docs/internals/adr.
       jetty: {patterns: ["org.eclipse.jetty*"]}
-      maven: {update-types: [minor, patch], exclude-patterns: ["com.alipay.sofa:*", "com.google.protobuf:*", "org.eclipse.jetty*"]}
+      maven: {update-types: [minor, patch], exclude-patterns: ["com.alipay.sofa:*", "com.google.protobuf:*", "com.lmax:*", "org.eclipse.jetty*", "org.jctools:*"]}
   - package-ecosystem: github-actions
     directory: /
     schedule: {interval: weekly}

@@ -138,6 +138,7 @@ exec_java() {
     # - UseBASE64Intrinsics is off, because C2's decoder overflows the heap before Java 25.0.5.1 (CVE-2026-114938).
     # - referencesPerCacheLine keeps Jetty from starting JMX, and the FALLBACK locale provider keeps Jackson from
     #    loading locale data. Together they save 3 MB and 0.2 s of CPU time.
+    # - use_unsafe_pre22_gencode suppresses a warning about JRaft that an operator cannot act on. ADR 7 describes the risk.
     _registry_run='exec'
     [ $$ != 1 ] || _registry_run=run_as_child
     # shellcheck disable=SC2086 # The JVM options are lists.
@@ -147,7 +148,7 @@ exec_java() {
         ${_registry_cache:+"-XX:AOTCache=$_registry_cache"} -Xlog:aot=off -Xlog:cds=off \
         --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow \
         -Dorg.eclipse.jetty.util.referencesPerCacheLine=16 -Djava.locale.providers=FALLBACK \
-        -Dstdout.encoding=UTF-8 -Dstderr.encoding=UTF-8 \
+        -Dstdout.encoding=UTF-8 -Dstderr.encoding=UTF-8 -Dcom.google.protobuf.use_unsafe_pre22_gencode=true \
         "-Dregistry.command=${0##*/}" "-Dregistry.launcher=$0" "-Dregistry.files=$_registry_files" \
         '-Djdk.serialFilter=!*' "-Djava.security.properties=$_registry_home/lib/java.security" \
         "-Djava.library.path=$_registry_home/lib/native" \

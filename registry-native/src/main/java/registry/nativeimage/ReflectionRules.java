@@ -26,6 +26,10 @@ public final class ReflectionRules implements Feature {
     private static final String COLLECTIONS = "(java\\.util|org\\.pcollections|registry)\\..*";
     private static final String RAFT_MESSAGES = "com\\.alipay\\.sofa\\.jraft\\..*(Requests|Outter)\\$.*";
 
+    /** The messages that Protobuf's {@code toString} inspects to decide whether to redact a field. */
+    private static final String FIELD_OPTIONS =
+            "com\\.google\\.protobuf\\.DescriptorProtos\\$(FieldOptions|FeatureSet|UninterpretedOption)(\\$.*)?";
+
     private final Set<Class<?>> inspectable = ConcurrentHashMap.newKeySet();
 
     @Override
@@ -34,8 +38,8 @@ public final class ReflectionRules implements Feature {
             for (String name : classNames(jar)) {
                 if (name.startsWith("registry.") && !name.startsWith(getClass().getPackageName())) {
                     registerOwnClass(access.findClassByName(name));
-                } else if (name.matches(RAFT_MESSAGES)) {
-                    registerRaftMessage(access.findClassByName(name));
+                } else if (name.matches(RAFT_MESSAGES) || name.matches(FIELD_OPTIONS)) {
+                    registerMessage(access.findClassByName(name));
                 }
             }
         }
@@ -92,7 +96,7 @@ public final class ReflectionRules implements Feature {
     }
 
     /** Allows the calls by name of Protobuf's {@code toString} and JRaft's message factory. */
-    private void registerRaftMessage(Class<?> type) {
+    private void registerMessage(Class<?> type) {
         allowInspection(type);
         for (Method method : type.getDeclaredMethods()) {
             if (method.getName().matches("(get|has|newBuilder|parseFrom|valueOf).*")) {
