@@ -12,8 +12,9 @@ import java.util.regex.Matcher;
  * unsafe kinds are:
  *
  * <ol>
- *   <li>Nested repetitions multiply the size of the compiled program without limit.
- *   <li>RE2/J 1.8 loops forever when it folds the case of U+1C80 to U+1C88, which are newer than its Unicode tables.
+ *   <li>Nested repetitions multiply the size of the compiled program.
+ *   <li>Large character classes need only one instruction, but are slow to build. RE2/J folds a case-insensitive range
+ *       one character at a time, and sorts hundreds of ranges for a Unicode class such as {@code \pL}.
  * </ol>
  */
 public final class BoundedRegex {
@@ -30,8 +31,14 @@ public final class BoundedRegex {
     private static final long MAX_MATCH_STEPS = 20_000_000;
 
     private static final int MAX_DEPTH = 100;
-    private static final int FIRST_UNFOLDABLE = 0x1C80;
-    private static final int LAST_UNFOLDABLE = 0x1C88;
+
+    /** The {@link #classCost} that is charged as one instruction. */
+    private static final int CLASS_COST_PER_INSTRUCTION = 1_000;
+
+    private static final int UNICODE_CLASS_COST = 20_000;
+
+    /** The end of Unicode's plane 1. Later characters have no case, and RE2/J skips them. */
+    private static final int MAX_FOLDED_CHARACTER = 0x1FFFF;
 
     private static final java.util.regex.Pattern REPETITION = syntax("\\{([0-9]{1,4})(?:,([0-9]{0,4}))?}");
     private static final java.util.regex.Pattern FLAGS = syntax("\\(\\?([imsU-]*)([:)])");
@@ -39,7 +46,7 @@ public final class BoundedRegex {
     private static final java.util.regex.Pattern HEX_ESCAPE = syntax("\\\\x\\{0*([0-9a-fA-F]{1,6})}");
     private static final java.util.regex.Pattern BYTE_ESCAPE = syntax("\\\\(?:x[0-9a-fA-F]{2}|[0-7]{1,3})");
     private static final java.util.regex.Pattern NAMED_CLASS =
-            syntax("\\[:\\^?[a-z]+:]|\\\\[dDsSwW]|\\\\[pP](?:\\{\\^?\\w*}|\\w)");
+            syntax("\\[:\\^?[a-z]+:]|\\\\[dDsSwW]|(\\\\[pP])(?:\\{\\^?\\w*}|\\w)");
 
     private final String regex;
     private final Matcher token;
@@ -61,7 +68,12 @@ public final class BoundedRegex {
     private final Deque<Long> enclosingSizes = new ArrayDeque<>();
 
     private boolean foldsCase;
-    private boolean hasUnfoldable;
+
+    /**
+     * The work of building all character classes, in units of one folded character. Unlike {@link #size}, it does not
+     * grow with repetitions.
+     */
+    private long classCost;
 
     private BoundedRegex(String regex) {
         this.regex = regex;
@@ -74,15 +86,12 @@ public final class BoundedRegex {
     /**
      * Compiles an expression in RE2 syntax.
      *
-     * @throws PatternSyntaxException if the expression is invalid, unsupported or too large
+     * @throws PatternSyntaxException if the expression is invalid or too large
      */
     public static Pattern compile(String regex) {
         var scanned = new BoundedRegex(regex);
         if (scanned.isTooLarge()) {
             throw new PatternSyntaxException("expression too large", regex);
-        }
-        if (scanned.foldsCase && scanned.hasUnfoldable) {
-            throw new PatternSyntaxException("case-insensitive matching of U+1C80 to U+1C88 is not supported", regex);
         }
         return Pattern.compile(regex);
     }
@@ -95,15 +104,19 @@ public final class BoundedRegex {
     /** Returns the estimated number of instructions, or 0 if the expression is too large for {@link #compile}. */
     static long size(String regex) {
         var scanned = new BoundedRegex(regex);
-        return scanned.isTooLarge() ? 0 : scanned.size;
+        return scanned.isTooLarge() ? 0 : scanned.chargedSize();
     }
 
     private static java.util.regex.Pattern syntax(String pattern) {
         return java.util.regex.Pattern.compile(pattern);
     }
 
+    private long chargedSize() {
+        return size + classCost / CLASS_COST_PER_INSTRUCTION;
+    }
+
     private boolean isTooLarge() {
-        return size > MAX_SIZE || enclosingSizes.size() > MAX_DEPTH;
+        return chargedSize() > MAX_SIZE || enclosingSizes.size() > MAX_DEPTH;
     }
 
     private void scanNext() {
@@ -126,14 +139,14 @@ public final class BoundedRegex {
         } else if (accept('*') || accept('+') || accept('?')) {
             growOperand(1);
         } else if (accept(QUOTED)) {
-            token.group(1).codePoints().forEach(literal -> addRange(literal, literal));
+            token.group(1).codePoints().forEach(_ -> addOperand());
         } else if (accept('[')) {
             scanClass();
         } else if (accept(NAMED_CLASS)) {
-            addOperand();
+            addNamedClass();
         } else {
-            int literal = nextCharacter();
-            addRange(literal, literal);
+            nextCharacter();
+            addOperand();
         }
     }
 
@@ -143,7 +156,7 @@ public final class BoundedRegex {
         // checking for the end of the class.
         do {
             if (accept(NAMED_CLASS)) {
-                addOperand();
+                addNamedClass();
             } else {
                 int first = nextCharacter();
                 boolean isRange = !regex.startsWith("-]", position) && accept('-');
@@ -153,9 +166,8 @@ public final class BoundedRegex {
     }
 
     /**
-     * Reads a literal character and returns its code point. Octal and two-digit hexadecimal escapes are returned as 0.
-     * The callers do not need the real value. They look only for U+1C80 to U+1C88, and these escapes cannot encode that
-     * range.
+     * Reads a literal character and returns its code point. Octal and two-digit hexadecimal escapes are returned as 0,
+     * which misjudges the width of a range by less than one instruction.
      */
     private int nextCharacter() {
         if (accept(HEX_ESCAPE)) {
@@ -180,7 +192,15 @@ public final class BoundedRegex {
     }
 
     private void addRange(int first, int last) {
-        hasUnfoldable |= first <= LAST_UNFOLDABLE && last >= FIRST_UNFOLDABLE;
+        if (foldsCase) {
+            classCost += Math.max(0, Math.min(last, MAX_FOLDED_CHARACTER) - first);
+        }
+        addOperand();
+    }
+
+    private void addNamedClass() {
+        boolean isUnicodeClass = token.group(1) != null;
+        classCost += isUnicodeClass ? UNICODE_CLASS_COST : 0;
         addOperand();
     }
 

@@ -110,19 +110,45 @@ class FilterTest {
         }
     }
 
-    /** These expressions must be rejected before compilation, because RE2/J would loop forever on them. */
-    @Test
+    /** The timeout is for U+1C80 to U+1C88, whose case RE2/J 1.8 folded in an endless loop. */
+    @ParameterizedTest
     @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-    void rejectsCaseInsensitiveMatchOfUnfoldableCharacters() {
-        for (String regex : List.of(
-                "(?i)\u1c80", "(?si:\\x{01C88})", "(?i)\\Q\u1c84", "(?i)[b-\uffff]", "(?i)[^\\x41-\\x42--\\x{2000}]")) {
-            assertThatThrownBy(() -> BoundedRegex.compile(regex)).hasMessageContaining("U+1C80");
+    @CsvSource(delimiter = '|', textBlock = """
+            [a-zà-ÿ]+ | CAFÉ
+            [а-яё]{1,63} | ЁЛКА
+            [α-ω]+ | ΔΕΛΤΑ
+            [ա-ֆ]+ | ԲԱՌ
+            ([一-鿿][가-힣]){1,200} | 名한
+            [\\x{10428}-\\x{1044F}] | 𐐀
+            [\\x{80}-\\x{10FFFF}]-[\\x{80}-\\x{10FFFF}]-[^\\x{80}-\\x{10FFFF}] | é-ß-a
+            (\\pL\\p{Nd}){1,200} | я1
+            \\x{1C80}[\\x{1C81}-\\x{1C88}] | \u1c80\u1c84
+            """)
+    void matchesAnyAlphabetIgnoringCase(String regex, String name) {
+        Predicate<NodeService> filter = Filter.of("Service matches `(?i)^" + regex + "$`", NodeService.class);
+        assertThat(filter)
+                .accepts(Json.of(NodeService.class, json -> json.put("Service", name)))
+                .rejects(Json.of(NodeService.class, json -> json.put("Service", "0")));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"[\\x{2000}-\\x{1E000}], 17", "[^\u2000-\ud7ff], 41", "\\P{Ll}, 95", "[\\pL], 95"})
+    void limitsClassesThatAreSlowToCompile(String characterClass, int maxCount) {
+        String largest = "(?i)" + characterClass.repeat(maxCount);
+        assertThat(BoundedRegex.compile(largest).matches("")).isFalse();
+        // RE2/J builds the classes before it notices an unclosed group.
+        for (String excess : List.of(characterClass, "(" + characterClass, characterClass + "{0}")) {
+            assertThatThrownBy(() -> BoundedRegex.compile(largest + excess + characterClass.repeat(5)))
+                    .hasMessageContaining("expression too large");
         }
-        for (String regex : List.of("\u1c80", "(?i)\u0432|.", "(?i)\\P{Greek}", "(?i)[^a-z]")) {
-            assertThat(BoundedRegex.compile(regex).matcher("\u1c80").find())
-                    .as(regex)
-                    .isTrue();
-        }
+        String filter = String.join(" or ", Collections.nCopies(3, "ID matches `" + largest + "`"));
+        assertThatThrownBy(() -> Filter.of(filter, NodeService.class)).hasMessageContaining("combined compiled size");
+    }
+
+    @Test
+    void acceptsManyWideRangesThatAreCaseSensitive() {
+        assertThat(BoundedRegex.compile("[b-\\x{1E000}]".repeat(1_000)).matches("b".repeat(1_000)))
+                .isTrue();
     }
 
     /**
