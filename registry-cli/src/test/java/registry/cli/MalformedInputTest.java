@@ -25,6 +25,11 @@ class MalformedInputTest {
     }
 
     @Test
+    void kvPutDoesNotTreatUnknownFlagAsKey() {
+        assertRejected(line.run("kv", "put", "-nope", "k"), "flag provided but not defined: -nope");
+    }
+
+    @Test
     void kvPutAcceptsWrappedBase64() {
         line.on("PUT /v1/kv/a", 200, "true").runWith("bm\r\nV3\n", "kv", "put", "-base64", "a", "-");
 
