@@ -1,11 +1,17 @@
 package registry.api;
 
+import static com.fasterxml.jackson.core.JsonGenerator.Feature.FLUSH_PASSED_TO_STREAM;
+
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.annotation.JsonDeserialize;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.Base64;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.UnsignedLongJson;
 
@@ -39,6 +45,19 @@ public record KvPair(
      * keys.
      */
     static final class Writer extends JsonSerializer<KvPair> {
+        /** A multiple of three, which Base64 encodes without padding. */
+        private static final int SLICE_BYTES = 6_000;
+
+        /** The two Base64 characters of each 12-bit number. */
+        private static final short[] CHARACTER_PAIRS = new short[1 << 12];
+
+        static {
+            String alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+            for (int i = 0; i < CHARACTER_PAIRS.length; i++) {
+                CHARACTER_PAIRS[i] = (short) ((alphabet.charAt(i / 64) << 8) | alphabet.charAt(i % 64));
+            }
+        }
+
         @Override
         public void serialize(KvPair pair, JsonGenerator out, SerializerProvider provider) throws IOException {
             out.writeStartObject();
@@ -49,7 +68,8 @@ public record KvPair(
             if (pair.value == null) {
                 out.writeNullField("Value");
             } else {
-                out.writeBinaryField("Value", pair.value);
+                out.writeFieldName("Value");
+                writeBase64(pair.value, out);
             }
             if (pair.session != null && !pair.session.isEmpty()) {
                 out.writeStringField("Session", pair.session);
@@ -57,6 +77,34 @@ public record KvPair(
             out.writeNumberField("CreateIndex", pair.createIndex);
             out.writeNumberField("ModifyIndex", pair.modifyIndex);
             out.writeEndObject();
+        }
+
+        /**
+         * Writes the same bytes as {@link JsonGenerator#writeBinary(byte[])}, but faster (see ADR 4). Encoding in
+         * slices keeps a slow client from retaining a copy of the value.
+         */
+        private static void writeBase64(byte[] value, JsonGenerator out) throws IOException {
+            if (value.length <= SLICE_BYTES || !(out.getOutputTarget() instanceof OutputStream stream)) {
+                out.writeBinary(value);
+                return;
+            }
+            out.writeRawValue("\"");
+            boolean flushesStream = out.isEnabled(FLUSH_PASSED_TO_STREAM);
+            out.disable(FLUSH_PASSED_TO_STREAM).flush();
+            out.configure(FLUSH_PASSED_TO_STREAM, flushesStream);
+
+            var in = ByteBuffer.wrap(value);
+            var encoded = ByteBuffer.allocate(SLICE_BYTES / 3 * 4);
+            int from = 0;
+            for (; from + SLICE_BYTES < value.length; from += SLICE_BYTES) {
+                for (int i = 0; i < SLICE_BYTES / 3; i++) {
+                    int bits = in.getInt(from + 3 * i) >>> 8; // Reads four bytes and keeps three.
+                    encoded.putInt(4 * i, (CHARACTER_PAIRS[bits >>> 12] << 16) | CHARACTER_PAIRS[bits & 0xFFF]);
+                }
+                stream.write(encoded.array());
+            }
+            stream.write(Base64.getEncoder().encode(Arrays.copyOfRange(value, from, value.length)));
+            out.writeRaw('"');
         }
     }
 }

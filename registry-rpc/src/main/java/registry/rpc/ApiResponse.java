@@ -162,7 +162,7 @@ public record ApiResponse(
      * or the body exceeds {@code maxBytes}.
      */
     public ApiResponse buffered(int maxBytes) {
-        if (content == null) {
+        if (content == null || content.minBytes() > maxBytes) {
             return this;
         }
         var buffer = new ByteArrayOutputStream();

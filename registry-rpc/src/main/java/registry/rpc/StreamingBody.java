@@ -14,4 +14,9 @@ public interface StreamingBody {
     default byte @Nullable [] bytes() {
         return null;
     }
+
+    /** Returns a lower bound for the size, which saves an attempt to buffer a body that cannot fit. */
+    default long minBytes() {
+        return 0;
+    }
 }

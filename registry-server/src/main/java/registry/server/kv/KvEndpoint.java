@@ -1,5 +1,7 @@
 package registry.server.kv;
 
+import java.io.IOException;
+import java.io.OutputStream;
 import java.util.Collection;
 import java.util.List;
 import java.util.TreeMap;
@@ -22,6 +24,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.IgnoredParams;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
+import registry.rpc.StreamingBody;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;
@@ -183,7 +186,7 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
                 .uncached();
     }
 
-    private static Object single(ServerRequest request, @Nullable KvPair pair) {
+    private static ApiResponse single(ServerRequest request, @Nullable KvPair pair) {
         if (pair == null) {
             return ApiResponse.empty(404);
         }
@@ -194,7 +197,19 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
                     .with("X-Content-Type-Options", "nosniff")
                     .with("Content-Security-Policy", "sandbox");
         }
-        return List.of(pair);
+        return ApiResponse.json(ByteArrays.NONE).withContent(new PairBody(request, pair));
+    }
+
+    private record PairBody(ServerRequest request, KvPair pair) implements StreamingBody {
+        @Override
+        public void writeTo(OutputStream out) throws IOException {
+            request.writeJson(List.of(pair), out);
+        }
+
+        @Override
+        public long minBytes() {
+            return pair.value() == null ? 0 : pair.value().length * 4L / 3; // The value in Base64.
+        }
     }
 
     private static ReadPlan tree(

@@ -42,6 +42,19 @@ class KvEndpointTest {
         assertThat(test.get("GET /v1/kv/", "z", "keys").found()).isFalse();
     }
 
+    @ParameterizedTest
+    @CsvSource({"1, false", "49000, false", "49150, true", "49160, true", "200000, true"})
+    void streamsSingleKeyOnlyIfResponseExceeds64KiB(int valueBytes, boolean isStreamed) throws Exception {
+        test.put("k", "v".repeat(valueBytes));
+        var request = TestServer.query("GET /v1/kv/", "k", 0, Duration.ZERO);
+        var response = test.server.call(request.streamed(true));
+
+        assertThat(response.content() != null).isEqualTo(isStreamed);
+        assertThat(response.buffered(1 << 20).body())
+                .isEqualTo(test.server.call(request).body())
+                .isEqualTo(test.get("GET /v1/kv/", "k", "recurse").body());
+    }
+
     /** Ignoring one of the two parameters would turn a conditional write into another one. */
     @ParameterizedTest
     @CsvSource({"PUT, cas, acquire", "PUT, cas, release", "PUT, acquire, release", "DELETE, cas, recurse"})
