@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
-import java.util.Arrays;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.TimeUnit;
@@ -24,7 +23,7 @@ public final class ChunkWriter {
      * A part of the body. If a chunk is empty and {@code last} is false, no data is ready yet and the client should
      * fetch again.
      */
-    public record Chunk(byte[] bytes, boolean last) {}
+    public record Chunk(ByteBuffer bytes, boolean last) {}
 
     private static final long POLL_TIMEOUT_SECONDS = 5;
     private static final long CLIENT_TIMEOUT_SECONDS = 120;
@@ -33,9 +32,9 @@ public final class ChunkWriter {
     /** The memory of a response that is being sent: two chunks and smaller buffers. */
     private static final int STREAM_BYTES = 2 * CHUNK_BYTES + (64 << 10);
 
-    private static final Chunk EMPTY = new Chunk(new byte[0], false);
+    private static final byte[] EMPTY = RpcCodec.chunk(new Chunk(ByteBuffer.allocate(0), false));
 
-    private final SynchronousQueue<Chunk> chunks = new SynchronousQueue<>();
+    private final SynchronousQueue<byte[]> chunks = new SynchronousQueue<>();
     private final CountDownLatch firstRead = new CountDownLatch(1);
     private volatile @Nullable Exception failure;
 
@@ -76,7 +75,7 @@ public final class ChunkWriter {
         return STREAM_BYTES + (whole == null ? 0L : whole.length);
     }
 
-    private void add(Chunk next) throws IOException {
+    private void add(byte[] next) throws IOException {
         try {
             if (!chunks.offer(next, CLIENT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
                 throw new IOException("timed out waiting for the client to fetch the next chunk");
@@ -91,7 +90,7 @@ public final class ChunkWriter {
         private final ByteBuffer buffer = ByteBuffer.allocate(CHUNK_BYTES);
 
         void handOver(boolean last) throws IOException {
-            add(new Chunk(Arrays.copyOf(buffer.array(), buffer.position()), last));
+            add(RpcCodec.chunk(new Chunk(buffer.flip(), last)));
             buffer.clear();
         }
 
@@ -115,14 +114,14 @@ public final class ChunkWriter {
     }
 
     /**
-     * Returns the next chunk, or an empty chunk if none is ready within five seconds.
+     * Returns the encoded reply with the next chunk, or with an empty chunk if none is ready within five seconds.
      *
      * @throws ApiException if the body could not be generated because of an API error, such as an exhausted quota
      * @throws IOException if the body could not be generated for any other reason
      */
-    public Chunk read() throws IOException, InterruptedException {
+    public byte[] read() throws IOException, InterruptedException {
         firstRead.countDown();
-        Chunk ready = failure == null ? chunks.poll(POLL_TIMEOUT_SECONDS, TimeUnit.SECONDS) : null;
+        byte[] ready = failure == null ? chunks.poll(POLL_TIMEOUT_SECONDS, TimeUnit.SECONDS) : null;
         if (failure instanceof ApiException apiError) {
             throw apiError;
         }

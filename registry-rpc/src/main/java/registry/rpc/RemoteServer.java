@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -214,7 +215,8 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
                 ChunkWriter.Chunk chunk = RpcCodec.chunk(connection
                         .call(RpcCodec.FETCH_CHUNK, ByteArrays.of(id), timeoutMillis, ENQUEUE_TIMEOUT_MILLIS)
                         .get());
-                out.write(chunk.bytes());
+                ByteBuffer content = chunk.bytes();
+                out.write(content.array(), content.arrayOffset(), content.remaining());
                 complete = chunk.last();
             }
         } catch (ExecutionException e) {

@@ -241,14 +241,17 @@ public final class RpcCodec {
     }
 
     public static byte[] chunk(ChunkWriter.Chunk chunk) {
-        return ByteArrays.of(OK, (byte) (chunk.last() ? 1 : 0), chunk.bytes());
+        ByteBuffer out = ByteBuffer.allocate(2 + chunk.bytes().remaining());
+        out.put(OK).put((byte) (chunk.last() ? 1 : 0)).put(chunk.bytes().duplicate());
+        return out.array();
     }
 
+    /** Decodes a chunk, whose content is a view of {@code bytes}. */
     public static ChunkWriter.Chunk chunk(byte[] bytes) throws MalformedFrameException {
         return read(bytes, in -> {
             throwIfError(in);
             boolean last = in.get() != 0;
-            return new ChunkWriter.Chunk(ByteArrays.readRemaining(in), last);
+            return new ChunkWriter.Chunk(in.slice(), last);
         });
     }
 

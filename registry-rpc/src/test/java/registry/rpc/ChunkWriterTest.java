@@ -51,12 +51,12 @@ class ChunkWriterTest {
             }
             var fetched = new ChunkWriter();
             startWriter(fetched);
-            ChunkWriter.Chunk chunk = fetched.read();
-            while (chunk.bytes().length == 0) {
+            ChunkWriter.Chunk chunk = RpcCodec.chunk(fetched.read());
+            while (!chunk.bytes().hasRemaining()) {
                 assertThat(chunk.last()).isFalse();
-                chunk = fetched.read();
+                chunk = RpcCodec.chunk(fetched.read());
             }
-            assertThat(chunk.bytes()).containsExactly(7);
+            assertThat(RpcCodec.chunk(chunk)).containsExactly(0, 1, 7);
             assertThat(chunk.last()).isTrue();
         } finally {
             unread.forEach(Thread::interrupt);

@@ -393,7 +393,7 @@ public final class RpcServer implements PeerConnection.Handler {
         }
 
         byte[] nextChunk() {
-            return encodeResult(serverRequest.route().name(), () -> RpcCodec.chunk(chunks.read()));
+            return encodeResult(serverRequest.route().name(), chunks::read);
         }
 
         void cancel() {
