@@ -14,6 +14,7 @@ import com.alipay.sofa.jraft.util.ByteBufferCollector;
 import com.google.protobuf.Message;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -285,6 +286,8 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
                 public int readFile(ByteBufferCollector into, String name, long offset, long maxBytes)
                         throws IOException, RetryAgainException {
                     String fileName = saved.file().getFileName().toString();
+                    // JRaft would enlarge the buffer in steps of 1 KiB, and copy it each time.
+                    into.setBuffer(ByteBuffer.allocate((int) Math.min(maxBytes, 1 << 20)));
                     return readFileWithMeta(into, fileName, null, offset, maxBytes);
                 }
             };
