@@ -8,6 +8,7 @@ and dnsperf.
 Environment:
   BENCH_ROUNDS       the number of rounds per operation (default: 5)
   BENCH_WARM_UP      the seconds of load before each operation is measured (default: 10)
+  BENCH_WAKEUPS      the number of blocking queries that are woken before a watch is measured (default: 30000)
   BENCH_SETUPS       a comma-separated selection of: server, server-secure, server-tls, cluster, cluster-secure,
                      cluster-tls (default: all)
   BENCH_OPERATIONS   a comma-separated selection of the table's operations, such as "KV GET 200 KB" (default: all)
@@ -19,6 +20,7 @@ Environment:
 """
 import contextlib
 import itertools
+import math
 import os
 import re
 import shutil
@@ -33,6 +35,7 @@ from bench_cluster import DNS_PORT, EXIT_WITH_PARENT, HTTP_PORT, TOKEN, Cluster,
 
 ROUNDS = int(os.environ.get('BENCH_ROUNDS', 5))
 WARM_UP_SECONDS = max(1, int(os.environ.get('BENCH_WARM_UP', 10)))
+WARM_UP_WAKEUPS = int(os.environ.get('BENCH_WAKEUPS', 30_000))
 # Each round opens new connections. Rounds with TLS are longer, so that the handshakes are a small part of them.
 ROUND_SECONDS, TLS_ROUND_SECONDS = 1, 3
 TURN_SECONDS = 0.1
@@ -48,7 +51,8 @@ SETUPS = {
     'cluster-tls': dict(servers=3, clients=1, secure=True, tls=True),
 }
 
-# Lua expressions for wrk's method, path and body. Each write changes the data, because n is never repeated.
+# Lua expressions for wrk's method, path, body and optional Accept-Encoding header. Each write changes the data, because
+# n is never repeated.
 HTTP_OPERATIONS = {
     'KV GET': '"GET", "/v1/kv/bench/read", nil',
     'KV PUT': '"PUT", "/v1/kv/bench/" .. n % 100, string.format("%090d%010d", 0, n)',
@@ -56,17 +60,19 @@ HTTP_OPERATIONS = {
         .. '"Service":{"ID":"job%d","Service":"job","Port":80,"Meta":{"n":"%d"}}}', n % 100, n)''',
     'health read': '"GET", "/v1/health/service/web?passing", nil',
     'KV GET 200 KB': '"GET", "/v1/kv/bench/large", nil',
+    'KV GET 200 KB gzip': '"GET", "/v1/kv/bench/large", nil, "gzip"',
     'KV PUT 200 KB': '"PUT", "/v1/kv/bench/large" .. n % 10, n .. large',
 }
+WATCHER_COUNTS = {'write to watcher': 1, 'write to 200 watchers': 200}
 # The large writes come last, because the snapshots and compactions that follow them would distort other measurements.
-OPERATIONS = ['DNS read', 'write to watcher', *HTTP_OPERATIONS]
+OPERATIONS = ['DNS read', *WATCHER_COUNTS, *HTTP_OPERATIONS]
 WRK_SCRIPT = '''
 n = %d
 large = io.open("/dev/urandom", "rb"):read(200000)
 request = function()
   n = n + 1
-  local method, path, body = %s
-  return wrk.format(method, path, {["Host"] = "localhost", ["X-Consul-Token"] = "%s"}, body)
+  local method, path, body, encoding = %s
+  return wrk.format(method, path, {["Host"] = "localhost", ["X-Consul-Token"] = "%s", ["Accept-Encoding"] = encoding}, body)
 end
 '''
 first_numbers = itertools.count(step=10_000_000)
@@ -97,23 +103,40 @@ def start_load(cluster, operation):
     return subprocess.Popen([*EXIT_WITH_PARENT, *command], stdout=subprocess.PIPE, text=True)
 
 
-def measure_watch(agent, seconds):
-    """Returns the median time from sending a write until a blocking query for the key returns."""
-    latencies = []
-    with agent.connect() as writer, agent.connect() as watcher:
-        writer.put('/v1/kv/bench/watched', 'first')
-        watcher.get('/v1/kv/bench/watched')
-        end = time.monotonic() + seconds
-        while time.monotonic() < end:
-            watcher.send('GET', f'/v1/kv/bench/watched?index={watcher.index}')
-            # Give the query time to start blocking, because the client cannot observe when it does.
-            time.sleep(0.005)
+def watch_latencies(cluster, count, pause_seconds):
+    """Writes a key repeatedly, and yields the seconds from sending each write until all blocking queries have returned.
+
+    The pause gives the queries time to start blocking, because a client cannot observe when they do.
+    """
+    path = '/v1/kv/bench/watched'
+    with contextlib.ExitStack() as stack:
+        writer, *watchers = [stack.enter_context(cluster.agents[-1].connect()) for _ in range(count + 1)]
+        writer.put(path, 'first')
+        for watcher in watchers:
+            watcher.get(path)
+        while True:
+            for watcher in watchers:
+                watcher.send('GET', f'{path}?index={watcher.index}')
+            time.sleep(pause_seconds)
             start = time.monotonic()
-            writer.send('PUT', '/v1/kv/bench/watched', str(start))
-            watcher.receive()
-            latencies.append(time.monotonic() - start)
+            writer.send('PUT', path, str(start))
+            for watcher in watchers:
+                watcher.receive()
+            latency = time.monotonic() - start
             writer.receive()
-    return {'latency, ms': statistics.median(latencies) * 1000}
+            yield latency
+
+
+def measure_watch(cluster, count, seconds):
+    """Returns the median latency and the CPU microseconds of a write that wakes the given number of watchers."""
+    with contextlib.closing(watch_latencies(cluster, count, 0.005 + count * 0.0002)) as writes:
+        next(writes)  # Opens the connections.
+        before, end = cluster.cpu_seconds(), time.monotonic() + seconds
+        latencies = []
+        while time.monotonic() < end:
+            latencies.append(next(writes))
+        return {'latency, ms': statistics.median(latencies) * 1000,
+                'CPU µs/operation': (cluster.cpu_seconds() - before) * 1e6 / len(latencies)}
 
 
 def stop_load(generator):
@@ -155,9 +178,21 @@ def measure_load(clusters, operation, seconds):
 
 
 def measure(clusters, operation, seconds):
-    if operation == 'write to watcher':
-        return [measure_watch(cluster.agents[-1], seconds) for cluster in clusters]
+    if count := WATCHER_COUNTS.get(operation):
+        return [measure_watch(cluster, count, seconds) for cluster in clusters]
     return measure_load(clusters, operation, seconds)
+
+
+def warm_up(clusters, operation, round_seconds):
+    # A watch is warmed up by count, because WARM_UP_SECONDS allow too few sequential writes for the JIT compiler.
+    if count := WATCHER_COUNTS.get(operation):
+        for cluster in clusters:
+            with contextlib.closing(watch_latencies(cluster, count, 0)) as writes:
+                for _ in range(WARM_UP_WAKEUPS // count):
+                    next(writes)
+    # Use whole rounds, because the JVM recompiles code when it first sees connections close and open under load.
+    for _ in range(math.ceil(WARM_UP_SECONDS / round_seconds)):
+        measure(clusters, operation, round_seconds)
 
 
 def compare(setup, operations, programs):
@@ -168,7 +203,7 @@ def compare(setup, operations, programs):
             load_data(cluster)
         seconds = TLS_ROUND_SECONDS if SETUPS[setup].get('tls') else ROUND_SECONDS
         for operation in operations:
-            measure(clusters, operation, WARM_UP_SECONDS)
+            warm_up(clusters, operation, seconds)
             rounds = [measure(clusters, operation, seconds) for _ in range(ROUNDS)]
             for unit in rounds[0][0]:
                 medians = [statistics.median(results[i][unit] for results in rounds) for i in range(len(clusters))]

@@ -3,7 +3,7 @@
 
 Environment:
   BENCH_ROUNDS       the number of rounds (default: 5)
-  BENCH_PARTS        a comma-separated selection of: startup, failover (default: both)
+  BENCH_PARTS        a comma-separated selection of: startup, registration, failover (default: all)
   BENCH_PROGRAMS     a comma-separated selection of: registry, native, baseline, consul (default: all that are available)
   REGISTRY           the registry launcher (default: target/registry/bin/registry)
   NATIVE             the directory of the native build, such as target/registry-native
@@ -106,6 +106,21 @@ def measure_startup(program):
         yield from measure(program, networks[0], directory)
 
 
+def measure_registration(program):
+    """Yields the latency of the first service registrations on a client agent that has just joined a new server."""
+    with Cluster(program, servers=1, clients=1) as cluster, cluster.clients[0].connect() as client:
+        # The pauses keep the background work of the startup and of the previous registration out of the figures.
+        time.sleep(5)
+        latencies = []
+        for number in range(5):
+            begin = time.monotonic()
+            client.put('/v1/agent/service/register', {'ID': f'web{number}', 'Name': 'web', 'Check': {'TTL': '1h'}})
+            latencies.append((time.monotonic() - begin) * 1000)
+            time.sleep(0.3)
+        yield 'first registration on a client agent, ms', latencies[0]
+        yield '… median of the next four, ms', statistics.median(latencies[1:])
+
+
 def measure_failover(program):
     """Kills the leader of three servers, and yields the time until a write through another server succeeds."""
     with Cluster(program, servers=3) as cluster:
@@ -125,7 +140,7 @@ def measure_failover(program):
 
 
 def main():
-    parts = {'startup': measure_startup, 'failover': measure_failover}
+    parts = {'startup': measure_startup, 'registration': measure_registration, 'failover': measure_failover}
     programs, rows = find_programs(), {}
     for part in select('BENCH_PARTS', parts):
         for _ in range(ROUNDS):
