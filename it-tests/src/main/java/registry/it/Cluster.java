@@ -27,6 +27,9 @@ import registry.testsupport.Prerequisites;
  * <p>This class is not thread-safe, but the nodes' HTTP clients are.
  */
 public final class Cluster implements AutoCloseable {
+    /** A valid value for {@code encrypt}. A cluster does not encrypt gossip by default. */
+    public static final String GOSSIP_KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+
     private static final Duration READY_TIMEOUT = Duration.ofSeconds(180);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(2);
     private static final int HTTP_PORT = 8500;

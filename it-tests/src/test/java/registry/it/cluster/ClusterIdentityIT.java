@@ -416,7 +416,7 @@ final class ClusterIdentityIT {
     @Tag("soak")
     @Test
     void recoveredServerWithoutTheGossipKeyCannotStopProduction() throws Exception {
-        try (Cluster cluster = startProduction(Cluster.of(3).clients(1).with("encrypt", SharedCluster.KEY))) {
+        try (Cluster cluster = startProduction(Cluster.of(3).clients(1).with("encrypt", Cluster.GOSSIP_KEY))) {
             Node intruder = cluster.node("s1");
             List<Node> production = cluster.nodes().subList(1, 4);
             intruder.kill();

@@ -115,7 +115,7 @@ final class LongRunIT {
         return Cluster.of(3)
                 .clients(2)
                 .onLoopback()
-                .with("encrypt", SharedCluster.KEY)
+                .with("encrypt", Cluster.GOSSIP_KEY)
                 .with("acl", Map.of("enabled", true, "default_policy", "deny", "tokens", tokens))
                 // A pause for a sample must not cause an election, which would move the caches.
                 .with("performance", Map.of("raft_multiplier", 5))

@@ -41,7 +41,7 @@ final class ProtectedNodeIT {
             Node impostor = cluster.prepareGuest(
                     "c1",
                     cluster.addHost(),
-                    Map.of("encrypt", SharedCluster.KEY, "retry_join", List.of(server.address())));
+                    Map.of("encrypt", Cluster.GOSSIP_KEY, "retry_join", List.of(server.address())));
             impostor.spawn();
             awaitLog(impostor, "registry force-leave c1");
             eventually().until(() -> impostor.get("/v1/agent/ready").text().contains("another installation"));
@@ -72,7 +72,7 @@ final class ProtectedNodeIT {
                     "c1",
                     cluster.addHost(),
                     Map.of(
-                            "encrypt", SharedCluster.KEY,
+                            "encrypt", Cluster.GOSSIP_KEY,
                             "retry_join", List.of(server.address()),
                             "service", Map.of("name", "web", "token", TOKEN),
                             "check", Map.of("name", "disk", "ttl", "1h", "status", "passing")));
@@ -160,7 +160,7 @@ final class ProtectedNodeIT {
     }
 
     private static Cluster.Builder plan(Cluster.Builder size) {
-        return size.with("encrypt", SharedCluster.KEY)
+        return size.with("encrypt", Cluster.GOSSIP_KEY)
                 .with("acl", ACL)
                 .with("service", Map.of("name", "web", "token", TOKEN))
                 .token(TOKEN);

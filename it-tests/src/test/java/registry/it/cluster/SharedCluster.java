@@ -10,9 +10,6 @@ import registry.it.Node;
  * freeze and partition nodes. It must use unique names for the services and keys that it writes.
  */
 public final class SharedCluster {
-    /** The gossip encryption key. */
-    public static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
-
     private static final int SIZE = 5;
 
     private static @Nullable Cluster cluster;
@@ -28,7 +25,7 @@ public final class SharedCluster {
         if (shared == null) {
             shared = Cluster.of(3)
                     .clients(2)
-                    .with("encrypt", KEY)
+                    .with("encrypt", Cluster.GOSSIP_KEY)
                     .with("telemetry", Map.of("prometheus_retention_time", "1h"))
                     .start();
             Runtime.getRuntime().addShutdownHook(new Thread(shared::close));

@@ -311,16 +311,16 @@ final class GossipIT {
         assertThat(cliNode.cli("keyring", "-list").out())
                 .isEqualTo(
                         "==> Gathering installed encryption keys...\n\nWAN:\n  %1$s [3/3]\n\ndc1 (LAN):\n  %1$s [5/5]\n"
-                                .formatted(SharedCluster.KEY));
-        rotateKey(cliNode, SharedCluster.KEY, NEXT_KEY);
+                                .formatted(Cluster.GOSSIP_KEY));
+        rotateKey(cliNode, Cluster.GOSSIP_KEY, NEXT_KEY);
         assertThat(cliNode.cli("keyring", "-list").out())
                 .contains(NEXT_KEY + " [5/5]")
-                .doesNotContain(SharedCluster.KEY);
+                .doesNotContain(Cluster.GOSSIP_KEY);
         Node restarted = cluster.node("c2");
         restarted.kill();
         restarted.restart();
         cluster.awaitMembers(5);
-        rotateKey(cliNode, NEXT_KEY, SharedCluster.KEY);
+        rotateKey(cliNode, NEXT_KEY, Cluster.GOSSIP_KEY);
         assertThat(observations.failedOrLeftMembers().keySet()).isSubsetOf("c2");
     }
 
