@@ -24,10 +24,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.common.client.RegistryClient.Response;
-import registry.it.Cluster;
-import registry.it.Launcher;
-import registry.it.Node;
-import registry.it.NodeLogs;
+import registry.it.fixture.Cluster;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.Node;
+import registry.it.fixture.NodeLogs;
 
 /**
  * Verifies that every agent belongs to exactly one cluster, and switches clusters only as documented. Each cluster

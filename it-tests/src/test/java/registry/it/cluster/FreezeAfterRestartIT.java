@@ -14,10 +14,10 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import registry.it.Cluster;
-import registry.it.Node;
-import registry.it.NodeLogs;
-import registry.it.Soak;
+import registry.it.fixture.Cluster;
+import registry.it.fixture.Node;
+import registry.it.fixture.NodeLogs;
+import registry.it.fixture.Soak;
 
 /**
  * Kills and restarts members while other members are frozen. When the frozen members resume, they still list the killed

@@ -12,10 +12,11 @@ import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import registry.it.Cluster;
-import registry.it.Node;
-import registry.it.NodeLogs;
-import registry.it.Soak;
+import registry.it.fixture.Cluster;
+import registry.it.fixture.MembershipObservations;
+import registry.it.fixture.Node;
+import registry.it.fixture.NodeLogs;
+import registry.it.fixture.Soak;
 
 /** Long-running tests of gossip failure detection. */
 @Tag("soak")

@@ -12,9 +12,9 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.json.Json;
-import registry.it.Cluster;
-import registry.it.Node;
-import registry.it.NodeLogs;
+import registry.it.fixture.Cluster;
+import registry.it.fixture.Node;
+import registry.it.fixture.NodeLogs;
 
 /** Tests the timers that depend on {@code raft_multiplier}. It needs an idle host. */
 @Tag("soak")

@@ -21,14 +21,14 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import registry.it.Cluster;
-import registry.it.Launcher;
-import registry.it.Node;
-import registry.it.NodeLogs;
+import registry.it.fixture.Cluster;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.Node;
+import registry.it.fixture.NodeLogs;
 
 /**
  * Tests changes to the Raft configuration with three initial servers and two that join later. Each test starts and ends
- * with three healthy voters. {@link MixedFaultsIT} tests random faults.
+ * with three healthy voters. {@code MixedFaultsIT} tests random faults.
  */
 @ExtendWith(NodeLogs.class)
 final class ServersIT {

@@ -17,9 +17,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
-import registry.it.Cluster;
-import registry.it.Node;
-import registry.it.NodeLogs;
+import registry.it.fixture.Cluster;
+import registry.it.fixture.Node;
+import registry.it.fixture.NodeLogs;
 
 /** Tests bootstraps in which a firewall gives the servers different views of each other. */
 @ExtendWith(NodeLogs.class)

@@ -15,9 +15,9 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import registry.it.Cluster;
-import registry.it.Node;
-import registry.it.NodeLogs;
+import registry.it.fixture.Cluster;
+import registry.it.fixture.Node;
+import registry.it.fixture.NodeLogs;
 
 /** Tests a cluster whose {@code gossip_lan} tolerates a pause of 35 seconds. */
 @Tag("soak")

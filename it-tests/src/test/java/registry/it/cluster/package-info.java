@@ -1,4 +1,4 @@
-/** Multi-node integration tests with fault injection, and the workloads that verify correctness during the faults. */
+/** Tests of cluster membership: bootstrap, joining, failure detection and changes to the Raft configuration. */
 @NullMarked
 package registry.it.cluster;
 

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
-import registry.it.Node;
+import registry.it.fixture.Node;
 
 /** A service instance: an HTTP server that runs in this JVM and listens on a node's address. */
 final class Application {

@@ -12,7 +12,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import registry.it.Node;
+import registry.it.fixture.Node;
 
 /** A client that sends ten requests per second to a service, through HAProxy. */
 final class Client implements AutoCloseable {

@@ -25,11 +25,11 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
-import registry.it.Browser;
-import registry.it.Launcher;
-import registry.it.Node;
-import registry.it.NodeLogs;
-import registry.it.Soak;
+import registry.it.fixture.Browser;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.Node;
+import registry.it.fixture.NodeLogs;
+import registry.it.fixture.Soak;
 
 /**
  * Injects faults while clients send requests through HAProxy, and compares the diagnosis with what the clients

@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
-import registry.it.Node;
+import registry.it.fixture.Node;
 
 /** The faults of {@link DiagnosisIT}. */
 enum Fault {

@@ -13,9 +13,9 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.common.harness.CleanupReaper;
-import registry.it.Cluster;
-import registry.it.Launcher;
-import registry.it.Node;
+import registry.it.fixture.Cluster;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.Node;
 
 /**
  * A cluster with two services, a load balancer and clients. The node c1 runs {@code db} and one instance of

@@ -1,4 +1,4 @@
-/** A comparison of the health summary with the failures that real clients experience. */
+/** Tests of the health summary and its notifications, including a comparison with what real clients experience. */
 @NullMarked
 package registry.it.diagnosis;
 

@@ -10,7 +10,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
-import registry.it.docs.OpenApi.Operation;
+import registry.it.fixture.OpenApi;
+import registry.it.fixture.OpenApi.Operation;
 
 /**
  * Generates the HTTP API reference from the OpenAPI document. The reference consists of an index page, one page for

@@ -26,10 +26,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 import registry.common.harness.CleanupReaper;
-import registry.it.AgentProcess;
-import registry.it.Certificates;
-import registry.it.Launcher;
-import registry.it.Ports;
+import registry.it.fixture.AgentProcess;
+import registry.it.fixture.Certificates;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.Ports;
 import registry.testsupport.RequiresPrograms;
 
 /** Tests the shipped alerting rules and Grafana dashboard with a real Prometheus. */

@@ -24,9 +24,10 @@ import java.util.TreeSet;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import registry.common.client.RegistryClient;
-import registry.it.AgentProcess;
-import registry.it.Launcher;
-import registry.it.docs.OpenApi.Operation;
+import registry.it.fixture.AgentProcess;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.OpenApi;
+import registry.it.fixture.OpenApi.Operation;
 import registry.testsupport.RequiresPrograms;
 
 /**

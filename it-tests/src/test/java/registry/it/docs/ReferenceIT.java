@@ -9,7 +9,8 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import registry.it.Launcher;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.OpenApi;
 
 /**
  * Checks that the generated pages in {@code docs/reference} match their sources. With

@@ -1,4 +1,4 @@
-/** Generates the reference pages in {@code docs/reference} and checks them against the product. */
+/** Generates the reference pages, and checks the documentation, OpenAPI document and alerts against the product. */
 @NullMarked
 package registry.it.docs;
 

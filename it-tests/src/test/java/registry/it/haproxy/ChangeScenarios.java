@@ -8,7 +8,7 @@ import java.util.OptionalLong;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import registry.it.Ports;
+import registry.it.fixture.Ports;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
 
 /**

@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import registry.it.AgentProcess;
+import registry.it.fixture.AgentProcess;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
 
 /**

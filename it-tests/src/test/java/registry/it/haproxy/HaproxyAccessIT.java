@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 import registry.api.json.Json;
-import registry.it.AgentProcess;
+import registry.it.fixture.AgentProcess;
 import registry.testsupport.RequiresPrograms;
 
 /** Verifies that {@code registry-haproxy} keeps routing when its ACL token lacks a permission. */

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
-import registry.it.Ports;
+import registry.it.fixture.Ports;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
 import registry.testsupport.RequiresPrograms;
 

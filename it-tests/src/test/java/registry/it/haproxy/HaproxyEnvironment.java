@@ -24,10 +24,10 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
 import org.awaitility.pollinterval.IterativePollInterval;
 import registry.common.client.RegistryClient;
-import registry.it.AgentProcess;
-import registry.it.Launcher;
-import registry.it.Ports;
-import registry.it.ProcessStats;
+import registry.it.fixture.AgentProcess;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.Ports;
+import registry.it.fixture.ProcessStats;
 
 /**
  * A complete local deployment in which each component is a separate process:

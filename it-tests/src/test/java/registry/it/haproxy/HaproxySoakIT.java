@@ -25,9 +25,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
-import registry.it.AgentProcess;
-import registry.it.Ports;
-import registry.it.Soak;
+import registry.it.fixture.AgentProcess;
+import registry.it.fixture.Ports;
+import registry.it.fixture.Soak;
 import registry.it.haproxy.EchoClient.Protocol;
 import registry.it.haproxy.TrafficAudit.Message;
 

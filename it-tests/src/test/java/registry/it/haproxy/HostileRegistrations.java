@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
-import registry.it.ProcessStats;
+import registry.it.fixture.ProcessStats;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
 
 /**
@@ -85,7 +85,7 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
      * @param generated the number of randomly generated instances to register in addition to a fixed set
      */
     Outcome attack(int rate, int generated) {
-        int injectedPort = registry.it.Ports.free(1)[0];
+        int injectedPort = registry.it.fixture.Ports.free(1)[0];
         Set<Integer> listening = ProcessStats.listeningPorts(site.haproxy().workerPid());
         Set<String> proxies = site.haproxy().proxies();
         List<String> invalidIds = new ArrayList<>();

@@ -10,9 +10,9 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.it.AgentProcess;
-import registry.it.Launcher;
-import registry.it.Ports;
+import registry.it.fixture.AgentProcess;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.Ports;
 import registry.it.haproxy.EchoClient.Protocol;
 import registry.testsupport.RequiresPrograms;
 

@@ -31,8 +31,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
-import registry.it.AgentProcess;
-import registry.it.Ports;
+import registry.it.fixture.AgentProcess;
+import registry.it.fixture.Ports;
 
 /**
  * Tests the HAProxy configuration in {@code docs/guides/haproxy-databases.md}. Patroni fails over between two

@@ -8,8 +8,8 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
-import registry.it.AgentProcess;
-import registry.it.Launcher;
+import registry.it.fixture.AgentProcess;
+import registry.it.fixture.Launcher;
 
 /** One Patroni process and its PostgreSQL server, both from Debian's packages. */
 final class PatroniMember implements AutoCloseable {

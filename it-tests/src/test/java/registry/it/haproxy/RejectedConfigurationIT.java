@@ -14,7 +14,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.it.AgentProcess;
+import registry.it.fixture.AgentProcess;
 import registry.testsupport.RequiresPrograms;
 
 /** Tests the health summary while HAProxy rejects a new configuration. */

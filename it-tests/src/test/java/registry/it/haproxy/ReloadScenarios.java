@@ -10,7 +10,7 @@ import java.util.SplittableRandom;
 import java.util.TreeSet;
 import java.util.concurrent.locks.LockSupport;
 import org.awaitility.core.ConditionTimeoutException;
-import registry.it.Ports;
+import registry.it.fixture.Ports;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
 
 /**

@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
-import registry.it.Ports;
+import registry.it.fixture.Ports;
 
 /**
  * Scenarios with many services whose instances are continuously deregistered and registered again. The instances exist

@@ -14,8 +14,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
-import registry.it.AgentProcess;
-import registry.it.Browser;
+import registry.it.fixture.AgentProcess;
+import registry.it.fixture.Browser;
 import registry.testsupport.RequiresPrograms;
 
 /** Tests the traffic view of the web UI with an agent, registry-haproxy, HAProxy and Chromium. */

@@ -13,8 +13,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.it.Launcher;
-import registry.it.Launcher.Result;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.Launcher.Result;
 import registry.testsupport.RequiresPrograms;
 
 /**

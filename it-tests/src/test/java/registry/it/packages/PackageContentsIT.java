@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.it.Launcher;
+import registry.it.fixture.Launcher;
 import registry.testsupport.RequiresPrograms;
 
 /** Builds the Debian packages with {@code dev/release/packages.sh} and inspects the unpacked files. */

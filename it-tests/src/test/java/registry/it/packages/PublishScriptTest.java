@@ -14,8 +14,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import registry.it.Launcher;
-import registry.it.Launcher.Result;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.Launcher.Result;
 
 /**
  * Tests the scripts of the release workflow in a temporary directory. The commands that need GitHub, Sigstore or a

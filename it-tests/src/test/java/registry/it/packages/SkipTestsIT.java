@@ -10,8 +10,8 @@ import java.util.Map;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.it.Launcher;
-import registry.it.Launcher.Result;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.Launcher.Result;
 import registry.testsupport.RequiresPrograms;
 
 /** Runs Maven's test plugins on a copy of the parent POM, which has no tests of its own. */

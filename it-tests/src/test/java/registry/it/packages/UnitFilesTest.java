@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.it.Launcher;
+import registry.it.fixture.Launcher;
 import registry.testsupport.RequiresPrograms;
 
 /** Validates the systemd unit files with {@code systemd-analyze}, if it is installed. */

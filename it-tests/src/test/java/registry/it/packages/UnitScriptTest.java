@@ -8,7 +8,7 @@ import java.util.Map;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.it.Launcher;
+import registry.it.fixture.Launcher;
 
 /** Tests the verdict of {@code dev/test/unit.sh}, with a script instead of Maven. */
 final class UnitScriptTest {

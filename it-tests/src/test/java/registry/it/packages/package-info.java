@@ -1,4 +1,4 @@
-/** Tests of the scripts and unit files in the packages and container images. */
+/** Tests of the build scripts, and of the scripts and unit files in the packages and container images. */
 @NullMarked
 package registry.it.packages;
 

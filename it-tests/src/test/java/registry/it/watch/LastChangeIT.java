@@ -22,10 +22,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
-import registry.it.Node;
-import registry.it.NodeLogs;
-import registry.it.Soak;
-import registry.it.docs.OpenApi;
+import registry.it.fixture.Node;
+import registry.it.fixture.NodeLogs;
+import registry.it.fixture.OpenApi;
+import registry.it.fixture.Soak;
 import registry.testsupport.RequiresPrograms;
 
 /**

@@ -20,9 +20,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient.Response;
-import registry.it.Cluster;
-import registry.it.Dns;
-import registry.it.Node;
+import registry.it.fixture.Cluster;
+import registry.it.fixture.Dns;
+import registry.it.fixture.Node;
 import registry.it.haproxy.HaproxyEnvironment;
 
 /**

@@ -14,7 +14,7 @@ import java.util.concurrent.locks.LockSupport;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
-import registry.it.Node;
+import registry.it.fixture.Node;
 
 /**
  * A client that repeats one blocking query. Its wait time outlasts every assertion, and it keeps its index after an

@@ -1,4 +1,4 @@
-/** The test that every observer of the data reaches its last change. */
+/** Tests of watches and blocking queries. */
 @NullMarked
 package registry.it.watch;
 

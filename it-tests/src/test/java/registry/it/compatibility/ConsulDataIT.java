@@ -1,0 +1,270 @@
+package registry.it.compatibility;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.common.client.RegistryClient;
+import registry.common.client.RegistryClient.Response;
+import registry.it.fixture.AgentProcess;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.Ports;
+
+/**
+ * Tests importing snapshots and data directories that were written by Consul, and exporting a snapshot in Consul's
+ * format.
+ */
+final class ConsulDataIT {
+    private static final Path FILES = Path.of("../registry-server/src/test/resources/consul");
+    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final String IMPORTED_TOKEN = "11111111-2222-4333-8444-555555555555";
+
+    @TempDir
+    private Path dir;
+
+    private static int keys(AgentProcess agent) throws Exception {
+        JsonNode keys = JSON.readTree(agent.get("/v1/kv/?keys").body());
+        return keys.size();
+    }
+
+    @Test
+    void restoresAndExportsConsulSnapshot() throws Exception {
+        try (AgentProcess agent = AgentProcess.agent().with("node_name", "new").start()) {
+            String http = agent.http();
+            agent.client().put("/v1/kv/a", new byte[] {1}, WAIT_TIMEOUT);
+            byte[] snapshot = Files.readAllBytes(FILES.resolve("plain.snap"));
+            Path truncated = Files.write(dir.resolve("cut.snap"), Arrays.copyOf(snapshot, 3000));
+            assertThat(Launcher.run(http, "snapshot", "restore", truncated.toString())
+                            .err())
+                    .contains("500 (the Consul snapshot is truncated");
+            assertThat(keys(agent)).isEqualTo(1);
+            Launcher.Result restored = Launcher.run(
+                    http, "snapshot", "restore", FILES.resolve("plain.snap").toString());
+            assertThat(restored.out())
+                    .isEqualTo(
+                            "Restored snapshot\nImported from Consul: keys: 308, nodes whose agents have not joined yet: 1, nodes"
+                                    + " without an agent: 1, prepared queries: 2, services: 3, sessions: 2\n");
+            assertThat(keys(agent)).isEqualTo(308);
+            String exported = dir.resolve("back.snap").toString();
+            assertThat(Launcher.run(http, "snapshot", "save", "-format=consul", exported)
+                            .exit())
+                    .isZero();
+            assertThat(Launcher.run(http, "snapshot", "inspect", exported).out())
+                    .containsPattern("Made by +Consul")
+                    .containsPattern("KVS +308 ");
+
+            agent.client().put("/v1/kv/a", new byte[] {1}, WAIT_TIMEOUT);
+            Path data = dataDir("plain");
+            enableMaintenance(data, "_node_maintenance", "");
+            enableMaintenance(data, "_service_maintenance:web-1", "web-1");
+            Launcher.Result imported = Launcher.run(http, "import", data.toString());
+            assertThat(imported.out())
+                    .startsWith("Imported from Consul: keys: 308, ")
+                    .endsWith("Registered services: 1\nRegistered checks: 3\n");
+            assertThat(Launcher.run(http, "maint").out()).contains("Node:", "web-1", "new disk");
+            assertThat(keys(agent)).isEqualTo(308);
+            assertThat(agent.get("/v1/agent/service/web-1").text()).contains("\"Port\":8080");
+        }
+    }
+
+    /** Writes the file in which Consul stores the maintenance mode of a node or service. */
+    private static void enableMaintenance(Path data, String checkId, String serviceId) throws Exception {
+        Files.writeString(data.resolve("checks").resolve(checkId), """
+                {"Check":{"CheckID":"%s","Name":"Maintenance Mode","Status":"critical","Notes":"new disk",
+                 "ServiceID":"%s","Type":"maintenance"},"ChkType":null,"Token":"","Source":"local"}
+                """.formatted(checkId, serviceId));
+    }
+
+    @Test
+    void keepsMaintenanceModeOnFirstStart() throws Exception {
+        Path data = dataDir("plain");
+        enableMaintenance(data, "_node_maintenance", "");
+        enableMaintenance(data, "_service_maintenance:web-1", "web-1");
+        try (AgentProcess agent = AgentProcess.agent().dataDir(data).start()) {
+            assertThat(Launcher.run(agent.http(), "maint").out()).contains("Node:", "web-1", "new disk");
+            Awaitility.await()
+                    .untilAsserted(() -> assertThat(
+                                    agent.get("/v1/health/state/critical").text())
+                            .contains("_node_maintenance", "_service_maintenance:web-1"));
+
+            assertThat(Launcher.run(agent.http(), "maint", "-disable").exit()).isZero();
+            assertThat(agent.get("/v1/agent/checks").text()).doesNotContain("_node_maintenance");
+        }
+    }
+
+    /** Unpacks and returns the data directory of a stopped Consul server. */
+    private Path dataDir(String name) {
+        Launcher.Result unpacked = Launcher.run(
+                List.of("tar", "-xzf", FILES.resolve(name + "-data-dir.tar.gz").toString(), "-C", dir.toString()),
+                Map.of(),
+                "");
+        assertThat(unpacked.exit()).as(unpacked.err()).isZero();
+        return dir.resolve(name);
+    }
+
+    @Test
+    void importsConsulDataDirectoryOnFirstStart() throws Exception {
+        Path data = dataDir("plain");
+        // Keep the recorded check's TTL from expiring, which counts from its file's time.
+        Files.setLastModifiedTime(
+                data.resolve("checks/4bebaee11d2d6439206b1d5f623d71a3"),
+                FileTime.from(Instant.now().plusSeconds(3600)));
+        byte[] log = Files.readAllBytes(data.resolve("raft/raft.db"));
+        try (AgentProcess agent = AgentProcess.agent().dataDir(data).start()) {
+            assertThat(keys(agent)).isEqualTo(308);
+            assertThat(agent.get("/v1/agent/self").text()).contains("88ada96b-d328-722c-275e-3544b50d6acf");
+            assertThat(agent.get("/v1/agent/service/web-1").text()).contains("\"Port\":8080");
+            assertThat(agent.get("/v1/health/service/web?passing").text()).contains("service:web-1");
+            agent.client().put("/v1/kv/later", new byte[] {1}, WAIT_TIMEOUT);
+            agent.kill();
+            agent.restart();
+            assertThat(keys(agent)).isEqualTo(309);
+            assertThat(data.resolve("raft/raft.db")).hasBinaryContent(log);
+        }
+    }
+
+    @Test
+    void acceptsImportedTokensOnFirstStart() throws Exception {
+        Map<String, Object> acl = Map.of("enabled", true, "default_policy", "deny");
+        try (AgentProcess agent = AgentProcess.agent()
+                .dataDir(dataDir("acl"))
+                .with("acl", acl)
+                .token(IMPORTED_TOKEN)
+                .start()) {
+            assertThat(keys(agent)).isEqualTo(308);
+            try (var app = new RegistryClient(agent.client().agent(), "aaaaaaaa-0000-4000-8000-000000000002")) {
+                assertThat(app.get("/v1/kv/app/bytes", WAIT_TIMEOUT).status()).isEqualTo(200);
+                assertThat(app.get("/v1/kv/empty", WAIT_TIMEOUT).status()).isEqualTo(403);
+            }
+        }
+    }
+
+    /** The second datacenter has been migrated already, and forwards its clients' requests. */
+    @Test
+    void servesNobodyUntilImportSucceedsAfterCrashAndFailure() throws Exception {
+        Path data = dataDir("acl");
+        // The import blocks while it reads this file from a pipe.
+        Path meta = data.resolve("raft/snapshots/2-330-1797528724055/meta.json");
+        Path savedMeta = Files.move(meta, dir.resolve("meta.json"));
+        assertThat(Launcher.run(List.of("mkfifo", meta.toString()), Map.of(), "")
+                        .exit())
+                .isZero();
+        int[] ports = Ports.free(5);
+        int[] remotePorts = Ports.free(5);
+        try (AgentProcess server = federated("dc1", ports, remotePorts)
+                        .dataDir(data)
+                        .with("acl", Map.of("enabled", true, "default_policy", "deny"))
+                        .token(IMPORTED_TOKEN)
+                        .prepare();
+                AgentProcess remote = federated("dc2", remotePorts, ports)
+                        .denyByDefault("initial_management", IMPORTED_TOKEN)
+                        .start();
+                var anonymous = new RegistryClient(remote.client().agent(), null)) {
+            Callable<Response> bootstrap = () -> anonymous.put("/v1/acl/bootstrap?dc=dc1", new byte[0], WAIT_TIMEOUT);
+            Callable<Response> read = () -> remote.get("/v1/kv/app/bytes?dc=dc1");
+            List<Callable<Response>> requests =
+                    List.of(bootstrap, read, () -> anonymous.get("/v1/health/service/web?dc=dc1&stale", WAIT_TIMEOUT));
+
+            server.spawn();
+            awaitRejectionByImport(requests);
+            assertThat(remote.get("/v1/health/summary?dc=dc1").text())
+                    .contains("may be starting")
+                    .doesNotContain("retry_join");
+            server.kill();
+
+            server.spawn();
+            awaitRejectionByImport(requests);
+            Files.writeString(meta, "damaged");
+            assertThat(server.awaitExit(WAIT_TIMEOUT)).isEqualTo(1);
+
+            Files.move(savedMeta, meta, StandardCopyOption.REPLACE_EXISTING);
+            for (String start : List.of("import", "ordinary restart")) {
+                server.spawn();
+                assertThat(Awaitility.await()
+                                .until(bootstrap, response -> response.status() != 500)
+                                .text())
+                        .as(start)
+                        .contains("no longer allowed");
+                assertThat(Awaitility.await()
+                                .until(read, response -> response.status() != 500)
+                                .status())
+                        .as(start)
+                        .isEqualTo(200);
+                server.kill();
+            }
+        }
+    }
+
+    private static AgentProcess.Builder federated(String datacenter, int[] ports, int[] others) {
+        return AgentProcess.agent()
+                .ports(ports)
+                .with("datacenter", datacenter)
+                .with("primary_datacenter", datacenter)
+                .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
+                .with("retry_join_wan", List.of("127.0.0.1:" + others[3]))
+                .with("retry_interval_wan", "1s");
+    }
+
+    /** Repeats the requests until they reach the importing server, and fails if one is served. */
+    private static void awaitRejectionByImport(List<Callable<Response>> requests) {
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            Awaitility.await().until(() -> {
+                List<Response> responses = threads.invokeAll(requests).stream()
+                        .map(Future::resultNow)
+                        .toList();
+                assertThat(responses).extracting(Response::status).containsOnly(500);
+                return responses.stream().allMatch(response -> response.text().contains("still importing"));
+            });
+        }
+    }
+
+    @Test
+    void failsToStartAndImportsNothingWhileConsulStateIsUnreadable() throws Exception {
+        Path data = dataDir("plain");
+        byte[] log = Files.readAllBytes(data.resolve("raft/raft.db"));
+        Files.write(data.resolve("raft/raft.db"), new byte[8192]);
+        enableMaintenance(data, "_node_maintenance", "");
+        try (AgentProcess agent = AgentProcess.agent().dataDir(data).prepare()) {
+            assertThat(Launcher.awaitExit(agent.spawn(), WAIT_TIMEOUT)).isEqualTo(1);
+            assertThat(agent.log())
+                    .contains("failed to import Consul state")
+                    .contains("is not a BoltDB file")
+                    .contains("to start without that state, move");
+
+            // The operator repairs Consul and ends the maintenance before the next attempt.
+            Files.write(data.resolve("raft/raft.db"), log);
+            Files.delete(data.resolve("checks/_node_maintenance"));
+            agent.restart();
+            assertThat(keys(agent)).isEqualTo(308);
+            assertThat(agent.get("/v1/agent/checks").text())
+                    .contains("service:web-1")
+                    .doesNotContain("_node_maintenance");
+        }
+    }
+
+    @Test
+    void logsImportInstructionsWhenSeveralServersAreExpected() throws Exception {
+        Path data = dataDir("plain");
+        try (AgentProcess agent =
+                AgentProcess.agent().dataDir(data).with("bootstrap_expect", 3).prepare()) {
+            agent.spawn();
+            Awaitility.await().until(() -> agent.log().contains("registry snapshot restore " + data));
+            assertThat(agent.log()).contains("term 2, index 328");
+        }
+    }
+}

@@ -1,0 +1,62 @@
+package registry.it.consistency;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.time.Duration;
+import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import registry.common.client.RegistryClient;
+import registry.it.fixture.Cluster;
+import registry.it.fixture.Node;
+import registry.it.fixture.NodeLogs;
+
+/** Verifies that writes time out while a membership change is blocked on the leader's disk. */
+@Tag("soak")
+@ExtendWith(NodeLogs.class)
+final class WriteTimeoutIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(120);
+    private static final byte[] VALUE = "value".getBytes(UTF_8);
+
+    @Test
+    void writeTimesOutWhenDiskStallsDuringVoterChange() throws Exception {
+        try (Cluster cluster = Cluster.of(1).later(2).disks(128).start()) {
+            Assumptions.assumeTrue(cluster.hasNetwork());
+            Node leader = cluster.node("s1");
+            RegistryClient client = leader.client();
+            assertThat(client.put("/v1/kv/before", VALUE, TIMEOUT).text()).isEqualTo("true");
+
+            // A single server writes to its disk before its first membership change.
+            cluster.node("s2").agent().spawn();
+            await().until(() -> leader.agent().log().contains("Raft configuration changed"));
+
+            // One other server is no quorum, so the leader cannot transfer leadership when its disk
+            // hangs. It starts a membership change, which blocks on the disk.
+            leader.hangDisk();
+            cluster.node("s3").agent().spawn();
+            await().until(() -> isChangingMembers(leader));
+
+            RegistryClient.Response response = client.put("/v1/kv/stalled", VALUE, TIMEOUT);
+            assertThat(response.isOk()).isFalse();
+            assertThat(response.text()).contains("timed out after 30s waiting for the Raft log");
+
+            leader.resumeDisk();
+            await().until(() -> client.put("/v1/kv/after", VALUE, TIMEOUT).isOk());
+        }
+    }
+
+    /**
+     * Returns whether the leader's thread dump shows a membership change in progress. The log cannot be used, because a
+     * change is logged only when it is complete.
+     */
+    private static boolean isChangingMembers(Node leader) throws Exception {
+        String jcmd = System.getProperty("java.home") + "/bin/jcmd";
+        Process dump = new ProcessBuilder(jcmd, Long.toString(leader.agent().pid()), "Thread.print")
+                .redirectErrorStream(true)
+                .start();
+        return new String(dump.getInputStream().readAllBytes(), UTF_8).contains("RaftMembers.change");
+    }
+}

@@ -1,0 +1,232 @@
+package registry.it.guides;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static registry.it.guides.GuideSite.eventually;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import registry.it.fixture.Cluster;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.Node;
+import registry.it.fixture.NodeLogs;
+import registry.it.fixture.Ports;
+import registry.it.fixture.SteadyLoad;
+import registry.testsupport.RequiresPrograms;
+
+/** Registers the service {@code web} with the same instance ID on two hosts, and deploys it with the guide's script. */
+@ExtendWith(NodeLogs.class)
+@Execution(ExecutionMode.CONCURRENT)
+@RequiresPrograms({"curl", "jq"})
+final class DeploymentGuideIT {
+    private static final String REGISTER = "register-services.md";
+    private static final String MAINTENANCE = "/v1/agent/service/maintenance/web?reason=disk&enable=";
+    private static final int SHORT_TIMEOUT_SECONDS = 5;
+    private static final int TIMEOUT_SECONDS = 60;
+
+    private final Map<Node, WebApplication> applications = new LinkedHashMap<>();
+    private final List<Node> restarts = new ArrayList<>();
+    private GuideOperator operator;
+    private Node server;
+    private Node client;
+    private String token;
+    private boolean isVersionHealthy = true;
+
+    @Test
+    void scriptRestartsOnlyDrainedInstancesAndRepairsFailedDeployment() throws Exception {
+        try (var site = new GuideSite(Cluster.of(2).clients(1));
+                var first = new WebApplication();
+                var second = new WebApplication()) {
+            install(site, first, second);
+            registerAndDeregisterThroughApi();
+            operator.fillIn("sleep 10", "sleep 0");
+            assertDeploys(server);
+            assertDeploys(client);
+
+            server.put(MAINTENANCE + true, "");
+            eventually().until(() -> !isPassing(server));
+            assertNotRestarted(client, "no other passing instance");
+            assertNotRestarted(server, "already in maintenance: disk");
+            server.put(MAINTENANCE + false, "");
+            eventually().until(() -> isPassing(server));
+
+            isVersionHealthy = false;
+            assertLeftInMaintenance("is not ready");
+            // The URL of the script responds, but the instance's check does not pass.
+            operator.fillIn("\"$url\"", first.address());
+            assertLeftInMaintenance("not passing in the catalog");
+            operator.fillIn("\"$url\"", "\"$url\"");
+            isVersionHealthy = true;
+            // A repair must also work during an outage.
+            first.isHealthy = false;
+            eventually().until(() -> !isPassing(server));
+            assertDeploys(client);
+            assertDeploys(server);
+
+            var revoked = server.putJson("/v1/acl/token", "{\"ServiceIdentities\": [{\"ServiceName\": \"web\"}]}");
+            register(client, revoked.path("SecretID").asText());
+            server.send("DELETE", "/v1/acl/token/" + revoked.path("AccessorID").asText(), "");
+            assertNotRestarted(client, "does not show the drain");
+
+            site.cluster.node("s2").kill();
+            eventually().until(() -> !server.get("/v1/status/leader").text().contains(":8300"));
+            assertNotRestarted(client, "cannot read the catalog");
+        }
+    }
+
+    /** The script's fixed delays suffice only if the host keeps up. */
+    @Test
+    @Tag("soak")
+    @RequiresPrograms("haproxy")
+    void loopOverHostsLosesNoRequest(@TempDir Path directory) throws Exception {
+        try (var site = new GuideSite(Cluster.of(1).clients(1));
+                var first = new WebApplication();
+                var second = new WebApplication()) {
+            install(site, first, second);
+            int port = Ports.free(1)[0];
+            Path config = Files.writeString(
+                    directory.resolve("lb.yaml"), """
+                    agents: [http://%s]
+                    token: %s
+                    data_dir: data
+                    haproxy: {config: haproxy.cfg, socket: admin.sock}
+                    services: {web: {bind: "127.0.0.1:%d", mode: http, check: {path: /}}}
+                    """.formatted(server.agent().http(), token, port));
+            Process balancer = Launcher.startRegistryHaproxy(config, directory.resolve("log"));
+            try {
+                eventually()
+                        .until(() -> operator.trySh(server, "curl -f 127.0.0.1:" + port)
+                                        .exit()
+                                == 0);
+                try (var load = new SteadyLoad(port, 50)) {
+                    assertDeploys(server);
+                    assertDeploys(client);
+                    load.stop();
+                    assertThat(load.failures()).isEmpty();
+                }
+            } finally {
+                balancer.destroy();
+                balancer.waitFor();
+            }
+        }
+    }
+
+    private void install(GuideSite site, WebApplication onServer, WebApplication onClient) throws Exception {
+        operator = site.operator;
+        server = site.cluster.node("s1");
+        client = site.cluster.node("c1");
+        applications.putAll(Map.of(server, onServer, client, onClient));
+        site.start(site.cluster.nodes().toArray(Node[]::new));
+        token = operator.follow(REGISTER, "Register a service with a file")
+                .run(server, "token create")
+                .strip();
+        operator.useToken(token);
+        operator.onRestartWeb(this::restart);
+        for (Node host : applications.keySet()) {
+            register(host, token);
+            Files.createDirectories(host.agent().directory().resolve("usr/local/bin"));
+            // Record the arguments of these commands, which exit too quickly for SecretWatch.
+            for (String name : List.of("curl", "jq")) {
+                OperatedSite.writeScript(host, name, """
+                        #!/bin/sh
+                        echo "$*" >>arguments
+                        PATH=${PATH#*:} exec "${0##*/}" "$@"
+                        """);
+            }
+        }
+    }
+
+    private void register(Node host, String secret) throws Exception {
+        WebApplication application = applications.get(host);
+        String definition = """
+                {"Name": "web", "Address": "127.0.0.1", "Port": %d, "Check": {"HTTP": "http://%s/", "Interval": "1s"}}
+                """.formatted(application.port(), application.address());
+        eventually()
+                .until(() -> host.sendAs(secret, "PUT", "/v1/agent/service/register", definition)
+                        .isOk());
+        eventually().until(() -> isPassing(host));
+    }
+
+    private void registerAndDeregisterThroughApi() throws Exception {
+        try (var api = operator.follow(REGISTER, "Register a service with the HTTP API")) {
+            api.run(client, "service/register");
+            eventually().until(() -> server.getJson("/v1/catalog/service/web").size() == 3);
+            api.run(client, "service/deregister");
+            eventually().until(() -> server.getJson("/v1/catalog/service/web").size() == 2);
+        }
+    }
+
+    /** Keeps the application down until the catalog shows the failure of its check. */
+    private void restart(Node host) {
+        restarts.add(host);
+        assertThat(assertDoesNotThrow(() -> criticalChecks(host))).contains("_service_maintenance:web");
+        applications.get(host).isHealthy = false;
+        eventually().until(() -> criticalChecks(host).contains("service:web"));
+        applications.get(host).isHealthy = isVersionHealthy;
+    }
+
+    private Launcher.Result deploy(Node host, int timeoutSeconds) throws Exception {
+        String script = operator.follow("deployments.md", "Perform a rolling deployment")
+                .block("#!/bin/sh");
+        operator.fillIn("localhost:8080", applications.get(host).address());
+        operator.fillIn("timeout=60", "timeout=" + timeoutSeconds);
+        Path directory = host.agent().directory();
+        Files.writeString(directory.resolve("deploy.sh"), operator.localize(host, script));
+        Path arguments = Files.writeString(directory.resolve("arguments"), "");
+        restarts.clear();
+        Launcher.Result result = operator.trySh(host, "sh deploy.sh");
+        assertThat(arguments).content().isNotEmpty().doesNotContain(token);
+        return result;
+    }
+
+    private void assertDeploys(Node host) throws Exception {
+        Launcher.Result result = deploy(host, TIMEOUT_SECONDS);
+        assertThat(result.exit()).as(result.out()).isZero();
+        assertThat(restarts).containsExactly(host);
+        assertThat(isPassing(host)).isTrue();
+    }
+
+    private void assertNotRestarted(Node host, String reason) throws Exception {
+        boolean wasInMaintenance = isInMaintenance(host);
+        assertFails(host, reason);
+        assertThat(restarts).isEmpty();
+        assertThat(isInMaintenance(host)).isEqualTo(wasInMaintenance);
+    }
+
+    private void assertLeftInMaintenance(String reason) throws Exception {
+        assertFails(client, reason);
+        assertThat(restarts).containsExactly(client);
+        assertThat(isInMaintenance(client)).isTrue();
+    }
+
+    private void assertFails(Node host, String reason) throws Exception {
+        Launcher.Result result = deploy(host, SHORT_TIMEOUT_SECONDS);
+        assertThat(result.out()).contains(reason);
+        assertThat(result.exit()).isOne();
+    }
+
+    private static boolean isInMaintenance(Node host) throws Exception {
+        return host.getJson("/v1/agent/checks").has("_service_maintenance:web");
+    }
+
+    private boolean isPassing(Node host) throws Exception {
+        return server.getJson("/v1/health/service/web?passing&consistent")
+                .valueStream()
+                .anyMatch(each -> each.at("/Node/Node").asText().equals(host.name()));
+    }
+
+    private List<String> criticalChecks(Node host) throws Exception {
+        return server.getJson("/v1/health/node/" + host.name() + "?consistent&filter=Status==critical")
+                .findValuesAsText("CheckID");
+    }
+}

@@ -1,0 +1,174 @@
+package registry.it.lifecycle;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.api.json.Json;
+import registry.common.harness.CleanupReaper;
+import registry.it.fixture.AgentProcess;
+import registry.it.fixture.Launcher;
+import registry.it.fixture.OpenApi;
+import registry.it.fixture.Ports;
+import registry.testsupport.RequiresPrograms;
+
+/** Tests running daemons whose Java runtime or installation has changed on disk. */
+@Tag("jvm")
+final class JavaUpdateIT {
+    /**
+     * Creates a runtime in $2 from links to the one in $1. The files from whose real paths Java derives its home
+     * directory are copied.
+     */
+    private static final String COPY_RUNTIME = """
+            cp -Rs "$1/." "$2"
+            for file in bin/java lib/libjli.so lib/server/libjvm.so; do
+                cp --remove-destination "$1/$file" "$2/$file"
+            done
+            """;
+
+    /**
+     * Loading these must not read an environment variable, because that would fix the mechanism for starting processes
+     * before the agent has chosen it.
+     */
+    private static final String OTHER_DEFINITIONS = """
+            advertise_addr = "{{ GetAllInterfaces | include \\"network\\" \\"127.0.0.1/32\\" | attr \\"address\\" }}"
+            checks = [
+              {name = "docker", docker_container_id = "x", args = ["true"], interval = "1h"},
+              {name = "http", http = "https://127.0.0.1:1/", interval = "1h"},
+              {name = "grpc", grpc = "127.0.0.1:1", grpc_use_tls = true, interval = "1h"},
+              {name = "h2ping", h2ping = "127.0.0.1:1", interval = "1h"},
+              {name = "tcp", tcp = "127.0.0.1:1", interval = "1h"},
+              {name = "udp", udp = "127.0.0.1:1", interval = "1h"},
+            ]
+            watches = [{type = "health", handler_type = "http", http_handler_config {path = "https://127.0.0.1:1/"}}]
+            """;
+
+    private static final String HAPROXY_CONFIG = """
+            agents: [http://%s]
+            data_dir: data
+            haproxy: {config: haproxy.cfg, socket: admin.sock}
+            services: {web: {bind: "127.0.0.1:%d"}}
+            """;
+
+    @TempDir
+    private Path directory;
+
+    @TempDir
+    private Path runtime;
+
+    @Test
+    @RequiresPrograms("haproxy")
+    void clientAgentAndControllerKeepStartingProcessesButServerDoesNot() throws Exception {
+        sh(COPY_RUNTIME, Path.of(System.getProperty("java.home")), runtime);
+        Path runs = Files.createFile(directory.resolve("runs"));
+        try (AgentProcess server = agentWithScript("true").start();
+                AgentProcess client = agentWithScript("echo >>" + runs)
+                        .with("server", false)
+                        .without("bootstrap_expect")
+                        .arguments("-hcl", OTHER_DEFINITIONS)
+                        .prepare()) {
+            client.spawn();
+            Process controller = startController(server);
+            try {
+                await().untilAsserted(
+                                () -> assertThat(runs).as(client.logTail()).isNotEmptyFile());
+                await().until(() -> server.get("/v1/agent/checks").text().contains("passing"));
+                await().until(() -> log().contains("started HAProxy"));
+
+                // The helper of another Java version exits with an error, too.
+                Path helper = runtime.resolve("lib/jspawnhelper");
+                Files.delete(helper);
+                Files.createSymbolicLink(helper, Path.of("/bin/false"));
+
+                long before = Files.size(runs);
+                await().until(() -> Files.size(runs) >= before + 2);
+                controller.descendants().toList().forEach(ProcessHandle::destroyForcibly);
+                await().until(() -> log().split("started HAProxy", -1).length > 2);
+                await().until(() -> server.get("/v1/agent/checks").text().contains("critical"));
+            } finally {
+                controller.destroy();
+                controller.waitFor();
+            }
+        }
+    }
+
+    @Test
+    void agentServesAllRoutesAfterItsInstallationIsRemoved() throws Exception {
+        Path home = directory.resolve("installation");
+        sh("cp -a \"$1/.\" \"$2\"", Launcher.home(), home);
+        sh(COPY_RUNTIME, Path.of(System.getProperty("java.home")), runtime);
+        try (AgentProcess agent = AgentProcess.agent()
+                .command(home.resolve("bin/registry"))
+                .environment("REGISTRY_JAVA", runtime.toString())
+                .with("ui_config", Map.of("enabled", true))
+                .with("enable_debug", true)
+                .prepare()) {
+            agent.spawn();
+            // The usual readiness check would start Javalin.
+            await().ignoreExceptionsInstanceOf(IOException.class)
+                    .until(() -> agent.get("/v1/health/node/n1").text().contains("passing"));
+
+            sh("rm -rf \"$1\" \"$2\"/*", home, runtime);
+
+            for (String path : List.of("/v1/status/leader", "/v1/agent/metrics", "/ui/")) {
+                assertThat(agent.get(path).status())
+                        .as("%s%n%s", path, agent.log())
+                        .isEqualTo(200);
+            }
+            var check = Map.of("Name", "c", "Interval", "1s", "HTTP", "https://" + agent.http());
+            agent.put("/v1/agent/check/register", Json.write(check));
+            await().untilAsserted(() ->
+                    assertThat(agent.get("/v1/agent/checks").text()).contains("tls: "));
+            agent.put("/v1/snapshot", agent.get("/v1/snapshot").body());
+            for (OpenApi.Operation operation : OpenApi.read(Path.of("..")).operations()) {
+                String path = operation.path().replaceAll("\\{.*?}", "127.0.0.1:1");
+                if (!path.matches("/v1/agent/(leave|monitor|metrics/stream)")) {
+                    assertThat(agent.send(operation.method(), path, "").text())
+                            .as(path)
+                            .doesNotStartWith("Server Error")
+                            .doesNotStartWith("Internal error");
+                }
+            }
+            agent.put("/v1/agent/leave", "");
+            assertThat(agent.awaitExit(WAIT_TIMEOUT)).isZero();
+            assertThat(agent.log()).doesNotContain("unexpectedly");
+        }
+    }
+
+    private static void sh(String script, Path first, Path second) {
+        var command = List.of("sh", "-ec", script, "sh", first.toString(), second.toString());
+        assertThat(Launcher.run(command, Map.of(), "").all()).isEmpty();
+    }
+
+    private AgentProcess.Builder agentWithScript(String script) {
+        var check = Map.of("name", "c", "interval", "1s", "args", List.of("sh", "-c", script));
+        return AgentProcess.agent()
+                .environment("REGISTRY_JAVA", runtime.toString())
+                .with("check", check);
+    }
+
+    private Process startController(AgentProcess agent) throws IOException {
+        Path config = Files.writeString(
+                directory.resolve("lb.yaml"), HAPROXY_CONFIG.formatted(agent.http(), Ports.free(1)[0]));
+        var builder = new ProcessBuilder(Launcher.registryHaproxy().toString(), "run", "-exec", "-config=" + config)
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve("log").toFile());
+        Launcher.removeConsulVariables(builder);
+        builder.environment().put("REGISTRY_JAVA", runtime.toString());
+        Process process = builder.start();
+        CleanupReaper.killOnExit(process);
+        return process;
+    }
+
+    private String log() throws IOException {
+        return Files.readString(directory.resolve("log"));
+    }
+}

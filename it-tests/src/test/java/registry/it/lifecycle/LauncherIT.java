@@ -1,0 +1,316 @@
+package registry.it.lifecycle;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static registry.testsupport.Waits.WAIT_SECONDS;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import registry.testsupport.RequiresPrograms;
+
+/**
+ * Tests the {@code bin/registry} shell script: locating the installation and Java, choosing JVM flags and the AOT
+ * cache, reaping orphan processes as PID 1, and printing the version. One test also verifies that the SBOMs list every
+ * bundled library.
+ */
+class LauncherIT {
+    private static final Path HOME =
+            Path.of(System.getProperty("registry.home")).toAbsolutePath();
+    private static final String VERSION = "Consul v1\\.9\\.8\n"
+            + "Protocol 2 spoken by default, understands 2 to 3"
+            + " \\(agent will automatically use protocol >2 when speaking to compatible agents\\)\n"
+            + "registry [0-9]+\\.[0-9]+\\.[0-9]+(-SNAPSHOT|-rc\\.[0-9]+)?"
+            // Only make passes the commit ID to Maven.
+            + "(\\+[0-9a-f]{10,}(-dirty)?)"
+            + (System.getProperty("commit") == null ? "?" : "")
+            + "\n\n";
+
+    @TempDir
+    Path dir;
+
+    @Test
+    void printsConsulCompatibleVersion() throws Exception {
+        Result version = run(HOME, Map.of(), "version");
+        assertThat(version.code()).isZero();
+        assertThat(version.out()).matches(VERSION);
+        assertThat(run(HOME, Map.of(), "--version")).isEqualTo(version);
+    }
+
+    @Test
+    @Tag("jvm")
+    void sbomListsAllLibraries() throws Exception {
+        String sboms = Files.readString(HOME.resolve("lib/registry-cli.cdx.json"))
+                + Files.readString(HOME.resolve("lib/registry-haproxy.cdx.json"));
+        assertThat(sboms).contains("\"bomFormat\" : \"CycloneDX\"", "npm/htm@", "npm/preact@");
+        try (Stream<Path> files = Files.list(HOME.resolve("lib"))) {
+            assertThat(files.map(file -> file.getFileName().toString())
+                            .filter(name -> name.matches(".+-[0-9].*\\.jar"))
+                            .map(name -> name.replaceFirst("-([0-9].*)\\.jar", "@$1?")))
+                    .isNotEmpty()
+                    .allSatisfy(each -> assertThat(sboms).contains("/" + each));
+        }
+    }
+
+    @Test
+    void worksThroughSymlinksFromAnywhere() throws Exception {
+        Path link = Files.createSymbolicLink(dir.resolve("one"), HOME.resolve("bin/registry"));
+        Path consul = Files.createSymbolicLink(
+                dir.resolve("consul"), Path.of(link.getFileName().toString()));
+        assertThat(start(Map.of(), List.of(consul.toString(), "version")).out()).matches(VERSION);
+    }
+
+    @Test
+    @Tag("jvm")
+    void reportsMissingJavaInOneLine() throws Exception {
+        Path java = dir.resolve("no-such-java");
+        Result result = run(HOME, Map.of("REGISTRY_JAVA", java.toString()), "members");
+        assertThat(result.code()).isEqualTo(1);
+        assertThat(result.err()).isEqualTo("registry: REGISTRY_JAVA=\"" + java + "\" is not a java program\n");
+    }
+
+    @Test
+    @Tag("jvm")
+    void skipsOutdatedJava() throws Exception {
+        Path old = Files.createDirectories(dir.resolve("jdk-17/bin"));
+        Files.createSymbolicLink(old.resolve("java"), Path.of("/bin/false"));
+        Files.writeString(dir.resolve("jdk-17/release"), "JAVA_VERSION=\"17.0.1\"\n");
+        Map<String, String> path = Map.of("JAVA_HOME", old.getParent().toString(), "PATH", old + ":" + currentPath());
+        // The fake Java 17 is /bin/false, which prints nothing, so any output shows that the launcher skipped it. The
+        // output is either the version of a newer Java or an error saying that no suitable Java was found.
+        Result result = run(HOME, with(path, "REGISTRY_JAVA_OPTS", "-version"), "members");
+        assertThat(result.err()).containsAnyOf("build 2", "registry needs Java 25 or newer");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"agent, 256m, agent", "agent, 512g, agent", "members, 1g, cli"})
+    @Tag("jvm")
+    @RequiresPrograms("curl")
+    void aotCacheMatchesLauncherFlags(String command, String memory, String cache) throws Exception {
+        assertThat(HOME.resolve("lib/" + cache + ".aot")).exists();
+        Map<String, String> variables =
+                Map.of("REGISTRY_JAVA_OPTS", "-XX:AOTMode=on -XX:+PrintFlagsFinal -XX:MaxRAM=" + memory + " -version");
+        Result result = run(HOME, variables, command);
+        assertThat(result.code()).as(result.err()).isZero();
+        assertThat(result.out()).containsPattern("AOTCache += .*" + cache + "\\.aot");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1g, '', 512", "24g, '', 12288", "24g, 300m, 300"})
+    @Tag("jvm")
+    void heapIsHalfOfTheMemoryUnlessOverridden(String memory, String heap, int megabytes) throws Exception {
+        Result result = run(
+                HOME,
+                Map.of(
+                        "REGISTRY_HEAP",
+                        heap,
+                        "REGISTRY_JAVA_OPTS",
+                        "-XX:+PrintFlagsFinal -XX:MaxRAM=" + memory + " -version"),
+                "agent");
+        assertThat(result.out()).containsPattern(" MaxHeapSize += " + ((long) megabytes << 20) + " ");
+    }
+
+    /**
+     * A script that stands in for the {@code java} executable. It creates an orphan process and waits until PID 1 has
+     * reaped the orphan. It then sends SIGTERM to PID 1, and exits with code 7 when PID 1 forwards the signal.
+     */
+    private static final String ORPHANS = """
+            #!/bin/sh
+            trap 'echo ended; exit 7' TERM
+            ( (sh -c 'echo $$ >orphan') & )
+            until [ -s orphan ] && ! [ -e "/proc/$(cat orphan)" ]; do sleep 0.01; done
+            kill -TERM 1
+            while :; do sleep 0.01; done
+            """;
+
+    @Test
+    @Tag("jvm")
+    void reapsOrphansWhenRunningAsPid1() throws Exception {
+        Path java = Files.writeString(dir.resolve("java"), ORPHANS);
+        assertThat(java.toFile().setExecutable(true)).isTrue();
+        List<String> unshare = List.of("unshare", "-r", "--pid", "--fork", "--kill-child", "--mount-proc");
+        boolean canUnshare = start(
+                                Map.of(),
+                                Stream.concat(unshare.stream(), Stream.of("true"))
+                                        .toList())
+                        .code()
+                == 0;
+        assumeTrue(canUnshare, "PID namespaces are not available");
+        String registry = HOME.resolve("bin/registry").toString();
+        Result result = start(
+                Map.of("REGISTRY_JAVA", java.toString()),
+                Stream.concat(unshare.stream(), Stream.of(registry, "agent")).toList());
+        assertThat(result).isEqualTo(new Result(7, "ended\n", ""));
+    }
+
+    @Test
+    @Tag("jvm")
+    void disablesVulnerableBase64DecoderOfC2() throws Exception {
+        Map<String, String> variables = Map.of("REGISTRY_JAVA_OPTS", "-XX:+PrintFlagsFinal -version");
+        assertThat(run(HOME, variables, "agent").out()).containsPattern("UseBASE64Intrinsics += false");
+    }
+
+    @Test
+    @Tag("jvm")
+    void selectsEnglishSystemMessagesForTheJvm() throws Exception {
+        Path java = Files.writeString(dir.resolve("java"), "#!/bin/sh\nenv\n");
+        assertThat(java.toFile().setExecutable(true)).isTrue();
+        Map<String, String> german =
+                Map.of("REGISTRY_JAVA", java.toString(), "LC_ALL", "de_DE.UTF-8", "LANGUAGE", "de");
+        assertThat(run(HOME, german, "agent").out().lines())
+                .contains("LC_ALL=C.UTF-8")
+                .doesNotContain("LANGUAGE=de");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "registry, agent, false",
+        "registry, lock, true",
+        "registry-haproxy, run, false",
+        "registry-haproxy, check, true"
+    })
+    @Tag("jvm")
+    void everyCommandUsesJvmOptionsButDaemonsDoNotPassThemOn(String program, String command, boolean isInherited)
+            throws Exception {
+        List<String> launch = List.of(HOME.resolve("bin/" + program).toString(), command);
+        List<String> seen = start(recordingJava(), launch).out().lines().toList();
+        assertThat(seen).contains("-Dgiven");
+        assertThat(seen.contains("REGISTRY_JAVA_OPTS=-Dgiven")).isEqualTo(isInherited);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"registry", "registry-haproxy"})
+    @Tag("jvm")
+    void reloadOfUnitDoesNotUseJvmOptionsOfDaemon(String program) throws Exception {
+        String reload = Files.readAllLines(HOME.resolve("etc/systemd/" + program + ".service")).stream()
+                .filter(line -> line.matches("ExecReload=.*/opt/registry/.*"))
+                .findFirst()
+                .orElseThrow()
+                .replace("ExecReload=", "")
+                .replace("/opt/registry", HOME.toString());
+        assertThat(start(recordingJava(), List.of("sh", "-c", reload)).out())
+                .contains("-cp")
+                .doesNotContain("-Dgiven");
+    }
+
+    /** Reads the sources, to include every branch and the launchers of the native executable. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "registry-cli/src/main/dist/bin/registry",
+                "registry-cli/src/main/dist/lib/launcher.sh",
+                "registry-haproxy/src/main/dist/bin/registry-haproxy",
+                "registry-native/src/main/dist/lib/launcher.sh",
+                "registry-native/src/main/dist/runtime/bin/keytool"
+            })
+    void assignsOnlyReservedNames(String script) throws IOException {
+        // An assignment before `read` applies only to that command.
+        String code = Files.readString(Path.of("..", script))
+                .replaceAll("(?m)(^| )#.*|IFS=\\S*(?= read )|\"registry: .*", "");
+        var assignment = Pattern.compile(
+                "(?<=[\\s;&|({\"'])\\w+(?=:?=)|(?<=\\bfor )\\w+|(?<=\\b(read -r|read|unset) )\\w[\\w ]*");
+
+        assertThat(assignment
+                        .matcher(code)
+                        .results()
+                        .flatMap(names -> Stream.of(names.group().split(" "))))
+                .isNotEmpty()
+                .allMatch(name -> name.matches("_registry_\\w+|REGISTRY_JAVA_OPTS"));
+    }
+
+    @Test
+    void printsVersionWithoutJava() throws Exception {
+        assertThat(run(HOME, Map.of("REGISTRY_JAVA", "/bin/false"), "version").out())
+                .matches(VERSION);
+    }
+
+    /** Returns variables with a JVM option, and a "JVM" that prints its arguments and variables. */
+    private Map<String, String> recordingJava() throws IOException {
+        Path java = Files.writeString(dir.resolve("java"), "#!/bin/sh\nprintf '%s\\n' \"$@\"; env\n");
+        assertThat(java.toFile().setExecutable(true)).isTrue();
+        return Map.of("REGISTRY_JAVA", java.toString(), "REGISTRY_JAVA_OPTS", "-Dgiven");
+    }
+
+    @Test
+    @Tag("jvm")
+    void silentlyIgnoresCorruptAotCache() throws Exception {
+        Path copy = copyOfHome();
+        Files.writeString(copy.resolve("lib/cli.aot"), "not a cache");
+        Result expected = run(HOME, Map.of(), "version", "-no-such-flag");
+        assertThat(run(copy, Map.of(), "version", "-no-such-flag")).isEqualTo(expected);
+    }
+
+    @Test
+    @Tag("jvm")
+    void ignoresAotCacheOfDifferentJdk() throws Exception {
+        Path copy = copyOfHome();
+        Files.writeString(copy.resolve("lib/cli.aot.jdk"), "some other build\n");
+        Result result = run(copy, Map.of("REGISTRY_JAVA_OPTS", "-XX:+PrintFlagsFinal -version"), "members");
+        assertThat(result.out()).containsPattern("AOTCache += +\\{");
+    }
+
+    private Path copyOfHome() throws IOException {
+        Path copy = dir.resolve("home");
+        try (Stream<Path> files = Files.walk(HOME)) {
+            for (Path file : (Iterable<Path>) files::iterator) {
+                Path to = copy.resolve(HOME.relativize(file).toString());
+                if (Files.isDirectory(file)) {
+                    Files.createDirectories(to);
+                } else {
+                    Files.copy(file, to, StandardCopyOption.COPY_ATTRIBUTES);
+                }
+            }
+        }
+        return copy;
+    }
+
+    private Result run(Path home, Map<String, String> environment, String... arguments) throws Exception {
+        return start(
+                environment,
+                Stream.concat(Stream.of(home.resolve("bin/registry").toString()), Stream.of(arguments))
+                        .toList());
+    }
+
+    private Result start(Map<String, String> environment, List<String> command) throws Exception {
+        Path out = Files.createTempFile(dir, "out", "");
+        Path err = Files.createTempFile(dir, "err", "");
+        ProcessBuilder builder = new ProcessBuilder(command)
+                .directory(dir.toFile())
+                .redirectOutput(out.toFile())
+                .redirectError(err.toFile());
+        builder.environment().putAll(environment);
+        Process process = builder.start();
+        try {
+            assertThat(process.waitFor(WAIT_SECONDS, TimeUnit.SECONDS))
+                    .as("%s exited", command)
+                    .isTrue();
+        } finally {
+            process.destroyForcibly();
+        }
+        return new Result(process.exitValue(), Files.readString(out), Files.readString(err));
+    }
+
+    private static String currentPath() {
+        return System.getenv().getOrDefault("PATH", "/usr/bin:/bin");
+    }
+
+    private static Map<String, String> with(Map<String, String> map, String name, String value) {
+        var copy = new java.util.HashMap<>(map);
+        copy.put(name, value);
+        return copy;
+    }
+
+    private record Result(int code, String out, String err) {}
+}

@@ -1,0 +1,45 @@
+package registry.it.security;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import org.junit.jupiter.api.Test;
+import registry.it.fixture.AgentProcess;
+
+/** Tests that an agent applies ACLs to the alias checks that it restores at startup. */
+final class AliasPermissionsIT {
+    @Test
+    void restoredAliasKeepsItsStatusAndShowsOnlyPermittedOutput() throws Exception {
+        try (AgentProcess agent =
+                AgentProcess.agent().denyByDefault("initial_management", "root").start()) {
+            agent.put("/v1/agent/service/register", "{\"Name\": \"db\", \"Check\": {\"TTL\": \"1h\"}}");
+            agent.put("/v1/agent/check/warn/service:db?note=password", "");
+            agent.put("/v1/acl/policy", """
+                    {"Name": "web", "Rules": "service \\"web\\" { policy = \\"write\\" }"}
+                    """);
+            JsonNode token = agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"web\"}]}");
+            registerAlias(agent, "web", token.path("SecretID").asText());
+            registerAlias(agent, "admin", "root");
+
+            agent.kill();
+            agent.restart();
+
+            JsonNode checks = await().until(
+                            () -> agent.getJson("/v1/agent/checks"),
+                            all -> all.at("/service:admin/Output").asText().endsWith("password"));
+            assertThat(checks.findValuesAsText("Status")).containsOnly("warning");
+            assertThat(checks.at("/service:web/Output").asText())
+                    .contains("no permission")
+                    .doesNotContain("password");
+            assertThat(agent.log()).doesNotContain("check is now critical");
+        }
+    }
+
+    private static void registerAlias(AgentProcess agent, String service, String token) throws Exception {
+        String body = "{\"Name\": \"%s\", \"Check\": {\"AliasService\": \"db\"}}".formatted(service);
+        assertThat(agent.sendAs(token, "PUT", "/v1/agent/service/register", body)
+                        .isOk())
+                .isTrue();
+    }
+}
