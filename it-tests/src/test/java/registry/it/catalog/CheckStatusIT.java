@@ -16,11 +16,11 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 import registry.common.client.RegistryClient.Response;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Browser;
 import registry.it.fixture.Dns;
 import registry.it.fixture.Launcher;
-import registry.it.fixture.Ports;
 import registry.testsupport.RequiresPrograms;
 
 /** Tests how each reader of the catalog treats the status of a check, including statuses that are unknown. */
@@ -56,8 +56,8 @@ final class CheckStatusIT {
 
     @BeforeAll
     static void start() throws Exception {
-        int[] ports = Ports.free(5);
-        dnsPort = ports[1];
+        AgentPorts ports = AgentPorts.free();
+        dnsPort = ports.dns();
         agent = AgentProcess.agent()
                 .ports(ports)
                 .with("ui_config", Map.of("enabled", true))

@@ -129,11 +129,11 @@ final class ClusterCommandIT {
     @BeforeAll
     static void start() throws IOException {
         // The allocator returns consecutive ports unless a block ends or a port is in use.
-        int[] ports;
+        List<Integer> ports;
         do {
             ports = Ports.free(5);
-        } while (ports[4] != ports[0] + 4);
-        sharedPort = ports[0];
+        } while (ports.getLast() != ports.getFirst() + 4);
+        sharedPort = ports.getFirst();
         shared = Cluster.start("exec \"$@\" -listen=0.0.0.0 -port=" + sharedPort);
     }
 

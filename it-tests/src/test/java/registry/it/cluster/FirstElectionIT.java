@@ -6,16 +6,16 @@ import static org.awaitility.Awaitility.await;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
-import registry.it.fixture.Ports;
 
 /** Tests that agents explain, without a token, why a new cluster has no leader. */
 final class FirstElectionIT {
     @Test
     void statusReportsWhatServerAndClientAreWaitingFor() throws Exception {
         var acl = Map.of("enabled", true, "default_policy", "deny");
-        int[] ports = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
         try (AgentProcess server = AgentProcess.agent()
                         .ports(ports)
                         .with("acl", acl)
@@ -26,7 +26,7 @@ final class FirstElectionIT {
                         .with("node_name", "c1")
                         .with("server", false)
                         .without("bootstrap_expect")
-                        .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                        .with("retry_join", List.of("127.0.0.1:" + ports.gossip()))
                         .prepare()) {
             client.spawn();
             awaitStatus(client, "has not reached a server yet");

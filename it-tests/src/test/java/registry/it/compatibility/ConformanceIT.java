@@ -10,11 +10,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.IntSupplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicContainer;
@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.common.harness.CleanupReaper;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Certificates;
 import registry.it.fixture.Launcher;
@@ -186,7 +187,10 @@ final class ConformanceIT {
         }
         // Choose ports from the range that Consul used during the recording. When responses are
         // compared, any two numbers in this range count as equal.
-        int[] ports = Ports.freeBetween(28_000, 29_999, 11);
+        IntSupplier freePort = () -> Ports.freeBetween(28_000, 29_999);
+        AgentPorts ports = AgentPorts.from(freePort);
+        int httpsPort = freePort.getAsInt();
+        AgentPorts otherPorts = AgentPorts.from(freePort);
         var setup = AgentProcess.agent()
                 .with("node_id", "11111111-2222-3333-4444-555555555501")
                 .with("datacenter", "dc1")
@@ -196,8 +200,8 @@ final class ConformanceIT {
                 .with("http_config", Map.of("response_headers", Map.of("Access-Control-Allow-Origin", "*")))
                 .with("enable_script_checks", true)
                 .with("check_update_interval", "0s")
-                .ports(Arrays.copyOf(ports, 5));
-        AgentProcess.Builder other = aclAgent(Arrays.copyOfRange(ports, 6, 11));
+                .ports(ports);
+        AgentProcess.Builder other = aclAgent(otherPorts);
         Path socket = directory.resolve("s");
         Map<String, String> variables = Map.of(
                 "CLASSPATH",
@@ -205,13 +209,13 @@ final class ConformanceIT {
                         + ":"
                         + Path.of("target/test-classes").toAbsolutePath());
         String address = switch (via) {
-            case HTTPS -> "https://127.0.0.1:" + ports[5];
+            case HTTPS -> "https://127.0.0.1:" + httpsPort;
             case UNIX -> "unix://" + socket;
-            default -> "http://127.0.0.1:" + ports[0];
+            default -> "http://127.0.0.1:" + ports.http();
         };
         if (via == Via.HTTPS) {
             Certificates certificates = Certificates.in(directory);
-            certificates.addTo(setup).arguments("-https-port=" + ports[5]);
+            certificates.addTo(setup).arguments("-https-port=" + httpsPort);
             variables = certificates.variables();
         } else if (via == Via.UNIX) {
             setup.with("addresses", Map.of("http", "127.0.0.1 unix://" + socket));
@@ -219,7 +223,7 @@ final class ConformanceIT {
             other.without("acl");
             setup.with("server", false)
                     .without("bootstrap_expect")
-                    .with("retry_join", List.of("127.0.0.1:" + ports[8]));
+                    .with("retry_join", List.of("127.0.0.1:" + otherPorts.gossip()));
         }
         try (AgentProcess second = other.start();
                 AgentProcess agent = setup.start()) {
@@ -232,7 +236,7 @@ final class ConformanceIT {
                     "--http",
                     address,
                     "--dns",
-                    "127.0.0.1:" + ports[1],
+                    "127.0.0.1:" + ports.dns(),
                     "--acl-http",
                     second.client().agent().toString(),
                     "--acl-token",
@@ -279,7 +283,7 @@ final class ConformanceIT {
                 .toList();
         var setup = AgentProcess.agent()
                 .reachedAt(address, 37_500)
-                .ports(37_500, 37_600, 37_301, 37_300, 37_302)
+                .ports(new AgentPorts(37_500, 37_600, 37_301, 37_300, 37_302))
                 .with("node_name", name)
                 .with(
                         "node_id",
@@ -305,7 +309,7 @@ final class ConformanceIT {
     }
 
     /** Returns a builder for the agent against which the recorded ACL calls are replayed. */
-    private static AgentProcess.Builder aclAgent(int[] ports) {
+    private static AgentProcess.Builder aclAgent(AgentPorts ports) {
         return AgentProcess.agent()
                 .with("node_name", "n1acl")
                 .with("node_id", "11111111-2222-3333-4444-555555555502")

@@ -21,9 +21,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
-import registry.it.fixture.Ports;
 
 /**
  * Tests importing snapshots and data directories that were written by Consul, and exporting a snapshot in Consul's
@@ -164,8 +164,8 @@ final class ConsulDataIT {
         assertThat(Launcher.run(List.of("mkfifo", meta.toString()), Map.of(), "")
                         .exit())
                 .isZero();
-        int[] ports = Ports.free(5);
-        int[] remotePorts = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
+        AgentPorts remotePorts = AgentPorts.free();
         try (AgentProcess server = federated("dc1", ports, remotePorts)
                         .dataDir(data)
                         .with("acl", Map.of("enabled", true, "default_policy", "deny"))
@@ -210,13 +210,13 @@ final class ConsulDataIT {
         }
     }
 
-    private static AgentProcess.Builder federated(String datacenter, int[] ports, int[] others) {
+    private static AgentProcess.Builder federated(String datacenter, AgentPorts ports, AgentPorts others) {
         return AgentProcess.agent()
                 .ports(ports)
                 .with("datacenter", datacenter)
                 .with("primary_datacenter", datacenter)
                 .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
-                .with("retry_join_wan", List.of("127.0.0.1:" + others[3]))
+                .with("retry_join_wan", List.of("127.0.0.1:" + others.rpc()))
                 .with("retry_interval_wan", "1s");
     }
 

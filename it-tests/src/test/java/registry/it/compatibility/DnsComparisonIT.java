@@ -33,9 +33,9 @@ import org.xbill.DNS.Section;
 import org.xbill.DNS.SimpleResolver;
 import org.xbill.DNS.Type;
 import registry.common.net.IpAddresses;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
-import registry.it.fixture.Ports;
 
 /**
  * Loads the same {@link DnsCatalog} into registry and a real Consul, and compares what a client learns from their DNS
@@ -192,8 +192,8 @@ final class DnsComparisonIT {
     }
 
     private static Server start(AgentProcess.Builder builder) {
-        int[] ports = Ports.free(5);
-        return new Server(ComparedAgents.start(builder.ports(ports)), ports[1]);
+        AgentPorts ports = AgentPorts.free();
+        return new Server(ComparedAgents.start(builder.ports(ports)), ports.dns());
     }
 
     private void compareAll(Server ours, Server consul, DnsCatalog catalog, Random random, boolean marksTruncation)

@@ -7,8 +7,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
-import registry.it.fixture.Ports;
 
 /** Acts like a fixture that waits for a log line and then sends its requests without retries. */
 final class ReadinessLinesIT {
@@ -52,7 +52,7 @@ final class ReadinessLinesIT {
 
     @Test
     void agentsStartInSequenceAndReportLeadersWithoutAgentToken() throws Exception {
-        int[] ports = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
         try (AgentProcess first = member("s1", ports).ports(ports).prepare();
                 AgentProcess second = member("s2", ports).prepare();
                 AgentProcess client = member("c1", ports)
@@ -89,11 +89,11 @@ final class ReadinessLinesIT {
         }
     }
 
-    private static AgentProcess.Builder member(String name, int[] seedPorts) {
+    private static AgentProcess.Builder member(String name, AgentPorts seedPorts) {
         return withoutStderr()
                 .with("node_name", name)
                 .with("bootstrap_expect", 2)
-                .with("retry_join", List.of("127.0.0.1:" + seedPorts[2]))
+                .with("retry_join", List.of("127.0.0.1:" + seedPorts.gossip()))
                 .denyByDefault("initial_management", TOKEN);
     }
 

@@ -16,10 +16,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient.Response;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.FakeWallClock;
 import registry.it.fixture.Launcher;
-import registry.it.fixture.Ports;
 
 /**
  * Tests ACL replication to a secondary datacenter while the primary datacenter fails, is rebuilt, is restored or is
@@ -32,14 +32,15 @@ final class AclReplicationIT {
     @TempDir
     private Path directory;
 
-    private static AgentProcess prepare(String datacenter, int[] ports, int[] others, Path dataDir, String token) {
+    private static AgentProcess prepare(
+            String datacenter, AgentPorts ports, AgentPorts others, Path dataDir, String token) {
         return AgentProcess.agent()
                 .ports(ports)
                 .dataDir(dataDir)
                 .with("datacenter", datacenter)
                 .with("node_name", datacenter + "-s1")
                 .with("primary_datacenter", "dc1")
-                .with("retry_join_wan", List.of("127.0.0.1:" + others[3]))
+                .with("retry_join_wan", List.of("127.0.0.1:" + others.rpc()))
                 .with("retry_interval_wan", "1s")
                 .with("encrypt", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=")
                 .denyByDefault(token, ROOT)
@@ -75,8 +76,8 @@ final class AclReplicationIT {
 
     @Test
     void enforcesReplicatedTokensWhenPrimaryFailsOrLosesItsData() throws Exception {
-        int[] first = Ports.free(5);
-        int[] second = Ports.free(5);
+        AgentPorts first = AgentPorts.free();
+        AgentPorts second = AgentPorts.free();
         Path dataDir = Files.createDirectory(directory.resolve("first"));
         try (var primary = prepare("dc1", first, second, dataDir, "initial_management");
                 var secondary = prepare("dc2", second, first, directory.resolve("second"), "replication")) {
@@ -140,14 +141,14 @@ final class AclReplicationIT {
 
     @Test
     void replicatesRevocationsAfterPrimaryIsRestoredRecoveredAndReplaced() throws Exception {
-        int[] first = Ports.free(5);
-        int[] second = Ports.free(5);
+        AgentPorts first = AgentPorts.free();
+        AgentPorts second = AgentPorts.free();
         Path dataDir = directory.resolve("first");
         String snapshot = directory.resolve("old.snap").toString();
         try (var primary = prepare("dc1", first, second, dataDir, "initial_management");
                 var secondary = prepare("dc2", second, first, directory.resolve("second"), "replication");
                 var successor =
-                        prepare("dc1", Ports.free(5), second, directory.resolve("third"), "initial_management")) {
+                        prepare("dc1", AgentPorts.free(), second, directory.resolve("third"), "initial_management")) {
             secondary.spawn();
             primary.restart();
             JsonNode old = createToken(primary, secondary);
@@ -166,7 +167,7 @@ final class AclReplicationIT {
             primary.kill();
             Files.writeString(
                     Files.createDirectories(dataDir.resolve("raft")).resolve("peers.json"),
-                    "[{\"address\": \"127.0.0.1:%d\"}]".formatted(first[3]));
+                    "[{\"address\": \"127.0.0.1:%d\"}]".formatted(first.rpc()));
             primary.restart();
             assertThat(primary.log()).contains("recovered from peers.json");
             revoke(primary, secondary, createToken(primary, secondary));
@@ -182,12 +183,12 @@ final class AclReplicationIT {
             // The only server in the secondary's retry_join_wan is replaced.
             successor.reconfigure("node_name", "dc1-s2");
             successor.reconfigure("bootstrap_expect", 0);
-            successor.reconfigure("retry_join", List.of("127.0.0.1:" + first[2]));
+            successor.reconfigure("retry_join", List.of("127.0.0.1:" + first.gossip()));
             successor.restart();
             awaitText(secondary, "/v1/agent/members?wan=1", "dc1-s2");
             cli(primary, "leave");
             primary.awaitExit(WAIT_TIMEOUT);
-            awaitText(secondary, "/v1/health/summary", "no response from 127.0.0.1:" + first[3]);
+            awaitText(secondary, "/v1/health/summary", "no response from 127.0.0.1:" + first.rpc());
             revoke(successor, secondary, old);
         }
     }

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient.Response;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Browser;
 import registry.it.fixture.Certificates;
@@ -30,8 +31,8 @@ import registry.testsupport.RequiresPrograms;
 /** Tests two federated datacenters that have one server each. Most tests share a pair of servers that use TLS. */
 final class DatacentersIT {
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
-    private static final int[] DC1_PORTS = Ports.free(5);
-    private static final int[] DC2_PORTS = Ports.free(5);
+    private static final AgentPorts DC1_PORTS = AgentPorts.free();
+    private static final AgentPorts DC2_PORTS = AgentPorts.free();
 
     @TempDir
     private static Path directory;
@@ -51,7 +52,7 @@ final class DatacentersIT {
         await().until(() -> dc1.get("/v1/catalog/datacenters").text().equals("[\"dc1\",\"dc2\"]"));
     }
 
-    private static AgentProcess prepare(String datacenter, int[] ports, int[] others) {
+    private static AgentProcess prepare(String datacenter, AgentPorts ports, AgentPorts others) {
         Certificates.create(directory, "cert create -server -dc=" + datacenter);
         String certificate = directory.resolve(datacenter + "-server-consul-0").toString();
         return AgentProcess.agent()
@@ -60,7 +61,7 @@ final class DatacentersIT {
                 .with("node_name", datacenter + "-s1")
                 .with("ui_config", Map.of("enabled", true))
                 .with("translate_wan_addrs", true)
-                .with("retry_join_wan", List.of("127.0.0.1:" + others[3]))
+                .with("retry_join_wan", List.of("127.0.0.1:" + others.rpc()))
                 .with("ca_file", directory.resolve("consul-agent-ca.pem").toString())
                 .with("cert_file", certificate + ".pem")
                 .with("key_file", certificate + "-key.pem")
@@ -94,7 +95,7 @@ final class DatacentersIT {
                 """;
         assertThat(dc1.send("PUT", "/v1/catalog/register", service).text()).isEqualTo("true");
         assertThat(dc1.get("/v1/health/service/web").text()).isEqualTo("[]");
-        assertThat(Dns.addresses(DC1_PORTS[1], "web.service.dc2.consul")).containsExactly("10.0.0.1 0");
+        assertThat(Dns.addresses(DC1_PORTS.dns(), "web.service.dc2.consul")).containsExactly("10.0.0.1 0");
         assertThat(dc1.cli("catalog", "nodes", "-datacenter=dc2").out()).contains("dc2-s1");
         assertThat(dc1.cli("status", "-datacenter=dc2").out()).contains("Cluster is healthy");
         // The command must fail, because an agent cannot list the LAN members of another datacenter.
@@ -114,8 +115,8 @@ final class DatacentersIT {
         dc2.send("PUT", "/v1/catalog/register", service.formatted("far", "10.2.0.1"));
         assertThat(dc1.get("/v1/health/service/api?passing&dc=any").text()).contains("10.2.0.1");
         assertThat(dc1.get("/v1/query/api/execute").text()).contains("\"Failovers\":1", "10.2.0.1");
-        assertThat(Dns.addresses(DC1_PORTS[1], "api.service.any.consul")).containsExactly("10.2.0.1 0");
-        assertThat(Dns.addresses(DC1_PORTS[1], "api.query.consul")).containsExactly("10.2.0.1 0");
+        assertThat(Dns.addresses(DC1_PORTS.dns(), "api.service.any.consul")).containsExactly("10.2.0.1 0");
+        assertThat(Dns.addresses(DC1_PORTS.dns(), "api.query.consul")).containsExactly("10.2.0.1 0");
 
         dc1.send("PUT", "/v1/catalog/register", service.formatted("near", "10.1.0.1"));
         assertThat(dc1.get("/v1/health/service/api?passing&dc=any").text()).contains("10.1.0.1");
@@ -124,7 +125,7 @@ final class DatacentersIT {
     @Test
     @RequiresPrograms("haproxy")
     void haproxyFailsOverToRemoteDatacenterWithoutFailedRequests(@TempDir Path files) throws Exception {
-        int port = Ports.free(1)[0];
+        int port = Ports.free();
         String config = """
                 agents: http://%s
                 data_dir: haproxy
@@ -240,8 +241,8 @@ final class DatacentersIT {
      */
     @Test
     void federatesOnlyWhileGossipKeyIsShared() throws Exception {
-        int[] first = Ports.free(5);
-        int[] second = Ports.free(5);
+        AgentPorts first = AgentPorts.free();
+        AgentPorts second = AgentPorts.free();
         try (var one = prepareWithGossipKey("dc1", KEY, first, second);
                 var two = prepareWithGossipKey("dc2", "i0P+gFTkLPg0h53eNYjydg==", second, first)) {
             one.spawn();
@@ -259,12 +260,13 @@ final class DatacentersIT {
         }
     }
 
-    private static AgentProcess prepareWithGossipKey(String datacenter, String key, int[] ports, int[] others) {
+    private static AgentProcess prepareWithGossipKey(
+            String datacenter, String key, AgentPorts ports, AgentPorts others) {
         return AgentProcess.agent()
                 .ports(ports)
                 .with("datacenter", datacenter)
                 .with("node_name", datacenter + "-s1")
-                .with("retry_join_wan", List.of("127.0.0.1:" + others[3]))
+                .with("retry_join_wan", List.of("127.0.0.1:" + others.rpc()))
                 .with("encrypt", key)
                 .prepare();
     }

@@ -6,9 +6,9 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
-import registry.it.fixture.Ports;
 
 /** Tests that {@code registry status} and {@code registry why} report a missing token until its advice is followed. */
 final class MissingTokenIT {
@@ -17,7 +17,7 @@ final class MissingTokenIT {
 
     @Test
     void reportsAgentWithoutTokenAndMaintenanceOfServiceWithDeletedToken() throws Exception {
-        int[] ports = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
         try (AgentProcess server = AgentProcess.agent()
                         .ports(ports)
                         .denyByDefault("initial_management", ROOT)
@@ -26,7 +26,7 @@ final class MissingTokenIT {
                         .with("node_name", "c1")
                         .with("server", false)
                         .without("bootstrap_expect")
-                        .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                        .with("retry_join", List.of("127.0.0.1:" + ports.gossip()))
                         .denyByDefault("agent", "")
                         .token(ROOT)
                         .start()) {

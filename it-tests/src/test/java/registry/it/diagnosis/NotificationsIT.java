@@ -26,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.common.client.RegistryClient;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Ports;
@@ -63,7 +64,7 @@ final class NotificationsIT {
         webhook.start();
         Launcher.Result ntfy = Launcher.run(List.of("sh", "../dev/install/ntfy.sh"), Map.of(), "");
         Prerequisites.require(ntfy.exit() == 0, "ntfy binary is not available: " + ntfy.err());
-        String address = "127.0.0.1:" + Ports.free(1)[0];
+        String address = "127.0.0.1:" + Ports.free();
         ntfyUrl = "http://" + address;
         start(
                 "ntfy",
@@ -83,11 +84,11 @@ final class NotificationsIT {
 
     @Test
     void examplesReportOutageRecoveryAndLostQuorum() throws Exception {
-        int[] ports = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
         Path configDir = Files.createDirectory(directory.resolve("config"));
         try (AgentProcess first = server("server1").ports(ports).prepare();
                 AgentProcess second = server("server2")
-                        .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                        .with("retry_join", List.of("127.0.0.1:" + ports.gossip()))
                         .with("retry_interval", "1s")
                         .arguments("-config-dir", configDir.toString())
                         .prepare()) {

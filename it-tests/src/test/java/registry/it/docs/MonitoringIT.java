@@ -26,6 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 import registry.common.harness.CleanupReaper;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Certificates;
 import registry.it.fixture.Launcher;
@@ -72,20 +73,22 @@ final class MonitoringIT {
     @RequiresPrograms({"dig", "haproxy", "prometheus"})
     void dashboardAndAlertsQueryOnlyMetricsThatARealClusterExports() throws Exception {
         Certificates certificates = Certificates.in(directory);
-        int[] firstPorts = Ports.free(5);
-        String firstGossipAddress = "127.0.0.1:" + firstPorts[2];
-        int[] ports = Ports.free(3);
+        AgentPorts firstPorts = AgentPorts.free();
+        String firstGossipAddress = "127.0.0.1:" + firstPorts.gossip();
+        int prometheusPort = Ports.free();
+        int metricsPort = Ports.free();
+        int servicePort = Ports.free();
         try (AgentProcess first = server("s1", firstGossipAddress, certificates)
                         .ports(firstPorts)
                         .prepare();
                 AgentProcess second =
                         server("s2", firstGossipAddress, certificates).prepare();
-                var prometheus = new RegistryClient(URI.create("http://127.0.0.1:" + ports[0]), null);
-                var controller = new RegistryClient(URI.create("http://127.0.0.1:" + ports[1]), null)) {
+                var prometheus = new RegistryClient(URI.create("http://127.0.0.1:" + prometheusPort), null);
+                var controller = new RegistryClient(URI.create("http://127.0.0.1:" + metricsPort), null)) {
             first.spawn();
             second.spawn();
-            startPrometheus(ports[0], first, second, ports[1]);
-            startController(first, ports[1], ports[2]);
+            startPrometheus(prometheusPort, first, second, metricsPort);
+            startController(first, metricsPort, servicePort);
             first.awaitReady();
             second.awaitReady();
             String service = "{\"Name\":\"web\",\"Port\":%d}".formatted(first.httpPort());
@@ -106,7 +109,7 @@ final class MonitoringIT {
                                         "dig",
                                         "@127.0.0.1",
                                         "-p",
-                                        Integer.toString(firstPorts[1]),
+                                        Integer.toString(firstPorts.dns()),
                                         "web.service.consul"),
                                 Map.of(),
                                 "");
@@ -162,7 +165,7 @@ final class MonitoringIT {
                 .with("telemetry", Map.of("prometheus_retention_time", "5m", "disable_hostname", true));
     }
 
-    private void startPrometheus(int port, AgentProcess first, AgentProcess second, int controllerPort)
+    private void startPrometheus(int port, AgentProcess first, AgentProcess second, int metricsPort)
             throws IOException {
         String config = """
                 global: {scrape_interval: 1s}
@@ -174,7 +177,7 @@ final class MonitoringIT {
                     static_configs: [{targets: ['%s', '%s']}]
                   - job_name: registry-haproxy
                     static_configs: [{targets: ['127.0.0.1:%d']}]
-                """.formatted(RULES, first.http(), second.http(), controllerPort);
+                """.formatted(RULES, first.http(), second.http(), metricsPort);
         Process process = new ProcessBuilder(
                         "prometheus",
                         "--config.file=" + Files.writeString(directory.resolve("prometheus.yaml"), config),

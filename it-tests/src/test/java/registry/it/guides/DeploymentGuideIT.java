@@ -93,7 +93,7 @@ final class DeploymentGuideIT {
                 var first = new WebApplication();
                 var second = new WebApplication()) {
             install(site, first, second);
-            int port = Ports.free(1)[0];
+            int port = Ports.free();
             Path config = Files.writeString(
                     directory.resolve("lb.yaml"), """
                     agents: [http://%s]

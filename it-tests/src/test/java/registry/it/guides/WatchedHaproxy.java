@@ -36,7 +36,7 @@ final class WatchedHaproxy implements AutoCloseable {
             awk '$1 == "server" { print $2 }' haproxy.cfg | xargs >>history
             """;
 
-    private final int port = Ports.free(1)[0];
+    private final int port = Ports.free();
     private final Path directory;
     private final LoggedProcess haproxy;
 

@@ -202,14 +202,15 @@ record ChangeScenarios(HaproxyEnvironment site) {
      * {@code on_empty} policy, and each copy receives its own load.
      */
     EmptyServiceResult failAllInstances(int rate, Duration after) {
-        int[] ports = Ports.free(2);
+        int droppingPort = Ports.free();
+        int waitingPort = Ports.free();
         // After these services are removed, registry-haproxy reloads HAProxy when their drain time
         // ends. A long drain time keeps that reload out of the reload count of a later scenario.
         String sharedLines = "service: web\ncheck: {path: /}\ndrain: 10m\n";
         site.applyServices(site.webService("")
-                + HaproxyEnvironment.serviceEntry("dropping", ports[0], sharedLines + "on_empty: drop")
+                + HaproxyEnvironment.serviceEntry("dropping", droppingPort, sharedLines + "on_empty: drop")
                 + HaproxyEnvironment.serviceEntry(
-                        "waiting", ports[1], sharedLines + "on_empty: {after: " + after.toMillis() + "ms}"));
+                        "waiting", waitingPort, sharedLines + "on_empty: {after: " + after.toMillis() + "ms}"));
         // If the registry responds slowly, HAProxy loads the new backends without any servers.
         for (String backend : List.of("dropping", "waiting")) {
             HaproxyEnvironment.await(() -> !site.haproxy().servingPorts(backend).isEmpty());
@@ -217,8 +218,8 @@ record ChangeScenarios(HaproxyEnvironment site) {
         List<Instance> all = site.instances();
         int reloads = site.reloadCount();
         try (var keep = new LoadGenerator(site.frontendPort(), rate);
-                var drop = new LoadGenerator(ports[0], rate);
-                var delayedDrop = new LoadGenerator(ports[1], rate)) {
+                var drop = new LoadGenerator(droppingPort, rate);
+                var delayedDrop = new LoadGenerator(waitingPort, rate)) {
             keep.runFor(Duration.ofSeconds(1));
             if (drop.failed() + delayedDrop.failed() > 0) {
                 throw new IllegalStateException(

@@ -84,20 +84,22 @@ final class HaproxyChangeIT {
      */
     @Test
     void stopsRoutingToInstanceThatNoLongerMatches() {
-        int[] ports = Ports.free(3);
+        int invoicesPort = Ports.free();
+        int shopPort = Ports.free();
+        int primaryPort = Ports.free();
         site.applyServices(site.webService("")
-                + HaproxyEnvironment.serviceEntry("invoices", ports[0], "check: {path: /}")
-                + HaproxyEnvironment.serviceEntry("shop", ports[1], "check: {path: /}")
-                + HaproxyEnvironment.serviceEntry("primary", ports[2], "service: db\ntags: [primary]"));
+                + HaproxyEnvironment.serviceEntry("invoices", invoicesPort, "check: {path: /}")
+                + HaproxyEnvironment.serviceEntry("shop", shopPort, "check: {path: /}")
+                + HaproxyEnvironment.serviceEntry("primary", primaryPort, "service: db\ntags: [primary]"));
         Instance instance = site.startBackend();
         try {
             register(instance, "invoices", "");
             register(instance, "db", "primary");
-            HaproxyEnvironment.await(() -> responds(ports[0]) && responds(ports[2]));
+            HaproxyEnvironment.await(() -> responds(invoicesPort) && responds(primaryPort));
             site.put(site.agent(), "/v1/agent/service/deregister/invoices", "");
             register(instance, "shop", "");
             register(instance, "db", "replica");
-            HaproxyEnvironment.await(() -> responds(ports[1]) && !responds(ports[0]) && !responds(ports[2]));
+            HaproxyEnvironment.await(() -> responds(shopPort) && !responds(invoicesPort) && !responds(primaryPort));
         } finally {
             for (String service : List.of("shop", "db")) {
                 site.put(site.agent(), "/v1/agent/service/deregister/" + service, "");

@@ -52,7 +52,7 @@ public final class HaproxyEnvironment implements AutoCloseable {
     private final HaproxySocket socket;
     private final List<AgentProcess> agents = new ArrayList<>();
     private final Map<String, Instance> instances = new LinkedHashMap<>();
-    private final int frontendPort = Ports.free(1)[0];
+    private final int frontendPort = Ports.free();
     private final ScheduledExecutorService backgroundReloader = Executors.newSingleThreadScheduledExecutor();
     private Process registryHaproxy;
     private Process haproxy;
@@ -355,7 +355,7 @@ public final class HaproxyEnvironment implements AutoCloseable {
 
     /** Starts a backend and waits until it responds. The backend is not registered. */
     Instance startBackend() {
-        return startBackend(WEB + "-" + ++backendCount, Ports.free(1)[0]);
+        return startBackend(WEB + "-" + ++backendCount, Ports.free());
     }
 
     /**

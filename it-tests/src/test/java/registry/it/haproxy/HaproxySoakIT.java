@@ -55,7 +55,7 @@ final class HaproxySoakIT {
 
     private final SplittableRandom random = new SplittableRandom(SEED);
     private final TrafficAudit audit = new TrafficAudit(DRAIN_TIMEOUT);
-    private final int tcpPort = Ports.free(1)[0];
+    private final int tcpPort = Ports.free();
     private final Map<String, List<EchoBackend>> instances = new HashMap<>();
 
     /**
@@ -202,7 +202,7 @@ final class HaproxySoakIT {
     }
 
     private void addInstance(String service) throws IOException {
-        int port = freedPorts.isEmpty() ? Ports.free(1)[0] : freedPorts.remove();
+        int port = freedPorts.isEmpty() ? Ports.free() : freedPorts.remove();
         var backend = new EchoBackend(service + "-" + ++started, port);
         instancesOf(service).add(backend);
         if (random.nextInt(3) == 0) {

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
+import registry.it.fixture.Ports;
 import registry.it.fixture.ProcessStats;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
 
@@ -85,7 +86,7 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
      * @param generated the number of randomly generated instances to register in addition to a fixed set
      */
     Outcome attack(int rate, int generated) {
-        int injectedPort = registry.it.fixture.Ports.free(1)[0];
+        int injectedPort = Ports.free();
         Set<Integer> listening = ProcessStats.listeningPorts(site.haproxy().workerPid());
         Set<String> proxies = site.haproxy().proxies();
         List<String> invalidIds = new ArrayList<>();

@@ -25,10 +25,10 @@ final class KvPrimaryIT {
     private Path directory;
 
     @AutoClose
-    private final EchoBackend first = new EchoBackend("first", Ports.free(1)[0]);
+    private final EchoBackend first = new EchoBackend("first", Ports.free());
 
     @AutoClose
-    private final EchoBackend second = new EchoBackend("second", Ports.free(1)[0]);
+    private final EchoBackend second = new EchoBackend("second", Ports.free());
 
     KvPrimaryIT() throws IOException {}
 

@@ -71,8 +71,8 @@ final class PatroniIT {
     @TempDir
     Path tempDir;
 
-    private final int[] ports = Ports.free(2);
-    private final int restPort = ports[1];
+    private final int postgresPort = Ports.free();
+    private final int restPort = Ports.free();
 
     /** The address of the Patroni member that accepted each client's last write, keyed by client number. */
     private final Map<Integer, String> lastWrite = new ConcurrentHashMap<>();
@@ -83,8 +83,8 @@ final class PatroniIT {
     @Test
     void clientsWriteOnlyToCheckedPrimary() throws Exception {
         String recipe = recipe();
-        try (var first = new PatroniMember(tempDir, "127.0.0.11", ports[0], restPort, agent);
-                var second = new PatroniMember(tempDir, "127.0.0.12", ports[0], restPort, agent);
+        try (var first = new PatroniMember(tempDir, "127.0.0.11", postgresPort, restPort, agent);
+                var second = new PatroniMember(tempDir, "127.0.0.12", postgresPort, restPort, agent);
                 HaproxyEnvironment site = HaproxyEnvironment.start(
                         tempDir,
                         agent,
@@ -104,7 +104,7 @@ final class PatroniIT {
                     stopped = true;
                 }
             }
-            HaproxyEnvironment.await(() -> site.haproxy().connections("postgres", ports[0]) == 0);
+            HaproxyEnvironment.await(() -> site.haproxy().connections("postgres", postgresPort) == 0);
             assertThat(replicaConnections).isEmpty();
             verifyLog(Files.readString(tempDir.resolve("haproxy.log")));
         }

@@ -34,7 +34,7 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
      * and sends SIGHUP after each.
      */
     BurstResult runBursts(int count, int rate) {
-        int[] ports = Ports.free(MAX_EXTRA_SERVICES);
+        List<Integer> ports = Ports.free(MAX_EXTRA_SERVICES);
         List<String> errors = new ArrayList<>();
         int before = site.reloadCount();
         try (var load = new LoadGenerator(site.frontendPort(), rate)) {
@@ -60,7 +60,7 @@ record ReloadScenarios(HaproxyEnvironment site, SplittableRandom random) {
         }
     }
 
-    private Map<String, Integer> randomExtraServices(int[] ports) {
+    private Map<String, Integer> randomExtraServices(List<Integer> ports) {
         Map<String, Integer> extras = new LinkedHashMap<>();
         for (int port : ports) {
             if (random.nextBoolean()) {

@@ -12,7 +12,6 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionTimeoutException;
 import registry.it.fixture.Ports;
@@ -28,11 +27,7 @@ record ScaleScenarios(HaproxyEnvironment site, int services, int instancesPerSer
     private static final Duration PROPAGATION_TIMEOUT = Duration.ofSeconds(30);
 
     ScaleScenarios(HaproxyEnvironment site, int services, int instancesPerService) {
-        this(
-                site,
-                services,
-                instancesPerService,
-                IntStream.of(Ports.free(services)).boxed().toList());
+        this(site, services, instancesPerService, Ports.free(services));
     }
 
     /**

@@ -27,13 +27,13 @@ final class SingleWriterIT {
     private final AgentProcess agent = AgentProcess.agent().start();
 
     @AutoClose
-    private final EchoBackend a = new EchoBackend("a", Ports.free(1)[0]);
+    private final EchoBackend a = new EchoBackend("a", Ports.free());
 
     @AutoClose
-    private final EchoBackend b = new EchoBackend("b", Ports.free(1)[0]);
+    private final EchoBackend b = new EchoBackend("b", Ports.free());
 
     @AutoClose
-    private final EchoBackend c = new EchoBackend("c", Ports.free(1)[0]);
+    private final EchoBackend c = new EchoBackend("c", Ports.free());
 
     SingleWriterIT() throws IOException {}
 

@@ -40,6 +40,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Certificates;
 import registry.it.fixture.JvmFootprint;
@@ -141,7 +142,7 @@ final class GeneratedRequestsIT {
                 .load(TlsFiles.Trust.CA)
                 .context()
                 .getSocketFactory();
-        int[] ports = Ports.free(6);
+        AgentPorts ports = AgentPorts.free();
         start(AgentProcess.agent().denyByDefault("initial_management", HostileRequests.TOKEN), ports, certificates);
         start(
                 AgentProcess.agent()
@@ -149,8 +150,8 @@ final class GeneratedRequestsIT {
                         .with("node_name", "c1")
                         .with("server", false)
                         .without("bootstrap_expect")
-                        .with("retry_join", List.of("127.0.0.1:" + ports[2])),
-                Ports.free(6),
+                        .with("retry_join", List.of("127.0.0.1:" + ports.gossip())),
+                AgentPorts.free(),
                 certificates);
         var value = new byte[500_000];
         new Random(SEED).nextBytes(value);
@@ -168,16 +169,17 @@ final class GeneratedRequestsIT {
         }
     }
 
-    private static void start(AgentProcess.Builder setup, int[] ports, Certificates certificates) {
+    private static void start(AgentProcess.Builder setup, AgentPorts ports, Certificates certificates) {
         Path socket = directory.resolve("s" + targets.size());
-        setup.ports(ports[0], ports[1], ports[2], ports[3], ports[4])
-                .httpsPort(ports[5])
+        int httpsPort = Ports.free();
+        setup.ports(ports)
+                .httpsPort(httpsPort)
                 .with("addresses", Map.of("http", "127.0.0.1 unix://" + socket))
                 .with("cert_file", certificates.agent().toString())
                 .with("key_file", certificates.agentKey().toString())
                 .environment("REGISTRY_HEAP", HEAP_MIB + "m")
                 .environment("REGISTRY_JAVA_OPTS", JvmFootprint.JVM_OPTION);
-        targets.add(new Target(setup.start(), ports[5], socket));
+        targets.add(new Target(setup.start(), httpsPort, socket));
     }
 
     @AfterAll

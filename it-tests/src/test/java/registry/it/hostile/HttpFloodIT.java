@@ -29,8 +29,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import registry.common.client.RegistryClient;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
-import registry.it.fixture.Ports;
 
 /**
  * Floods a server or a client agent with unauthenticated requests from one address, and verifies that an HTTP client at
@@ -137,7 +137,7 @@ final class HttpFloodIT {
 
     @BeforeAll
     static void start() throws Exception {
-        int[] ports = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
         server = AgentProcess.agent()
                 .ports(ports)
                 .environment("REGISTRY_HEAP", "512m")
@@ -149,7 +149,7 @@ final class HttpFloodIT {
                 .with("node_name", "c1")
                 .with("server", false)
                 .without("bootstrap_expect")
-                .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                .with("retry_join", List.of("127.0.0.1:" + ports.gossip()))
                 .start();
         for (int batch = 0; batch < 20; batch++) {
             String set = "{\"KV\":{\"Verb\":\"set\",\"Key\":\"k/" + batch + "/%d\"}}";

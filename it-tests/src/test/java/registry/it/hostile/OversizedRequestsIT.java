@@ -17,9 +17,9 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Dns;
-import registry.it.fixture.Ports;
 
 /**
  * Tests how a client agent and a server handle oversized input. Long, unique names in anonymous requests must not
@@ -38,8 +38,8 @@ final class OversizedRequestsIT {
 
     @BeforeAll
     static void start() throws Exception {
-        int[] ports = Ports.free(5);
-        serverDnsPort = ports[1];
+        AgentPorts ports = AgentPorts.free();
+        serverDnsPort = ports.dns();
         server = AgentProcess.agent()
                 .ports(ports)
                 .denyByDefault("initial_management", ROOT)
@@ -49,7 +49,7 @@ final class OversizedRequestsIT {
                 .with("node_name", "c1")
                 .with("server", false)
                 .without("bootstrap_expect")
-                .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                .with("retry_join", List.of("127.0.0.1:" + ports.gossip()))
                 .with(
                         "services",
                         List.of(

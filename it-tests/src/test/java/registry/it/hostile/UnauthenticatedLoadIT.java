@@ -29,12 +29,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntFunction;
+import java.util.function.ToIntFunction;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.common.util.ByteArrays;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Dns;
-import registry.it.fixture.Ports;
 import registry.it.fixture.Soak;
 
 /**
@@ -60,16 +61,6 @@ final class UnauthenticatedLoadIT {
     private static final long NANOS_PER_BYTE = 50;
     private static final int MIB = 1 << 20;
 
-    /**
-     * The index of the HTTP port in the array that is passed to {@link AgentProcess.Builder#ports}. {@code DNS},
-     * {@code GOSSIP} and {@code SERVER} are indexes into the same array.
-     */
-    private static final int HTTP = 0;
-
-    private static final int DNS = 1;
-    private static final int GOSSIP = 2;
-    private static final int SERVER = 3;
-
     /** A DNS query for the A record of {@code slow.example}. */
     private static final byte[] RECURSIVE_QUERY =
             "\0\1\1\0\0\1\0\0\0\0\0\0\4slow\7example\0\0\1\0\1".getBytes(ISO_8859_1);
@@ -82,28 +73,28 @@ final class UnauthenticatedLoadIT {
      *
      * @param prefix a function that returns the initial bytes for a given connection number
      */
-    private record Attack(int port, int connections, IntFunction<byte[]> prefix) {
-        Attack(int port, int connections, byte[] prefix) {
+    private record Attack(ToIntFunction<AgentPorts> port, int connections, IntFunction<byte[]> prefix) {
+        Attack(ToIntFunction<AgentPorts> port, int connections, byte[] prefix) {
             this(port, connections, _ -> prefix);
         }
     }
 
     private static final List<Attack> ATTACKS = List.of(
-            new Attack(HTTP, 300, new byte[0]),
-            new Attack(HTTP, 100, http("GET /v1/kv/a", "X-A: ")),
-            new Attack(HTTP, 30, padded(http("PUT /v1/kv/a", body(400_000)), 390_000)),
-            new Attack(HTTP, 30, padded(http("PUT /v1/agent/service/register", body(2 * MIB)), MIB)),
-            new Attack(HTTP, 2, http("GET /v1/status/leader?" + "a&".repeat(50_000), end())),
-            new Attack(HTTP, 2, http("GET /v1/kv/" + "/..".repeat(30_000), end())),
-            new Attack(DNS, 200, padded(new byte[] {-1, -1}, 60_000)),
-            new Attack(DNS, 4, chainOfNames()),
-            new Attack(GOSSIP, 300, number -> greeting(number, MIB)),
-            new Attack(GOSSIP, 40, number -> padded(greeting(1000 + number, MIB), 1_000_000)),
-            new Attack(GOSSIP, 100, "bela".getBytes(ISO_8859_1)),
-            new Attack(SERVER, 100, "RGST".getBytes(ISO_8859_1)),
-            new Attack(SERVER, 100, frame(30 * MIB)),
-            new Attack(SERVER, 60, padded(frame(4 * MIB - 100), 4 * MIB - 1_000)),
-            new Attack(SERVER, 1, padded(frame(30 * MIB), 30 * MIB - 1)));
+            new Attack(AgentPorts::http, 300, new byte[0]),
+            new Attack(AgentPorts::http, 100, http("GET /v1/kv/a", "X-A: ")),
+            new Attack(AgentPorts::http, 30, padded(http("PUT /v1/kv/a", body(400_000)), 390_000)),
+            new Attack(AgentPorts::http, 30, padded(http("PUT /v1/agent/service/register", body(2 * MIB)), MIB)),
+            new Attack(AgentPorts::http, 2, http("GET /v1/status/leader?" + "a&".repeat(50_000), end())),
+            new Attack(AgentPorts::http, 2, http("GET /v1/kv/" + "/..".repeat(30_000), end())),
+            new Attack(AgentPorts::dns, 200, padded(new byte[] {-1, -1}, 60_000)),
+            new Attack(AgentPorts::dns, 4, chainOfNames()),
+            new Attack(AgentPorts::gossip, 300, number -> greeting(number, MIB)),
+            new Attack(AgentPorts::gossip, 40, number -> padded(greeting(1000 + number, MIB), 1_000_000)),
+            new Attack(AgentPorts::gossip, 100, "bela".getBytes(ISO_8859_1)),
+            new Attack(AgentPorts::rpc, 100, "RGST".getBytes(ISO_8859_1)),
+            new Attack(AgentPorts::rpc, 100, frame(30 * MIB)),
+            new Attack(AgentPorts::rpc, 60, padded(frame(4 * MIB - 100), 4 * MIB - 1_000)),
+            new Attack(AgentPorts::rpc, 1, padded(frame(30 * MIB), 30 * MIB - 1)));
 
     private final Set<Socket> open = ConcurrentHashMap.newKeySet();
 
@@ -175,9 +166,9 @@ final class UnauthenticatedLoadIT {
     @Test
     @Tag("jvm")
     void keepsLatencyAndMemoryBoundedUnderAttack() throws Exception {
-        int[] ports = Ports.free(5);
-        int[] clientPorts = Ports.free(5);
-        int[] baselinePorts = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
+        AgentPorts clientPorts = AgentPorts.free();
+        AgentPorts baselinePorts = AgentPorts.free();
         try (var silentRecursor = new DatagramSocket(0, InetAddress.getLoopbackAddress());
                 AgentProcess baseline = agent(baselinePorts, silentRecursor).start();
                 AgentProcess server = agent(ports, silentRecursor).start();
@@ -185,7 +176,7 @@ final class UnauthenticatedLoadIT {
                         .with("node_name", "c1")
                         .with("server", false)
                         .without("bootstrap_expect")
-                        .with("retry_join", List.of("127.0.0.1:" + ports[GOSSIP]))
+                        .with("retry_join", List.of("127.0.0.1:" + ports.gossip()))
                         .start()) {
             var agents = Map.of(server, ports, client, clientPorts, baseline, baselinePorts);
             // Warm up first, so that compiled code and permanent buffers do not count as a leak.
@@ -218,7 +209,7 @@ final class UnauthenticatedLoadIT {
         }
     }
 
-    private static AgentProcess.Builder agent(int[] ports, DatagramSocket silentRecursor) {
+    private static AgentProcess.Builder agent(AgentPorts ports, DatagramSocket silentRecursor) {
         return AgentProcess.agent()
                 .environment("REGISTRY_HEAP", "512m")
                 .ports(ports)
@@ -231,7 +222,8 @@ final class UnauthenticatedLoadIT {
      *
      * @param baseline the agent that receives only legitimate requests
      */
-    private void runAttacks(Map<AgentProcess, int[]> agents, AgentProcess baseline, Duration time) throws Exception {
+    private void runAttacks(Map<AgentProcess, AgentPorts> agents, AgentProcess baseline, Duration time)
+            throws Exception {
         stopped = false;
         long end = System.nanoTime() + time.toNanos();
         try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
@@ -240,17 +232,17 @@ final class UnauthenticatedLoadIT {
                 for (Attack attack : agent == baseline ? List.<Attack>of() : ATTACKS) {
                     for (int n = 0; n < attack.connections; n++) {
                         byte[] prefix = attack.prefix.apply(n);
-                        var to = new InetSocketAddress("127.0.0.1", ports[attack.port]);
+                        var to = new InetSocketAddress("127.0.0.1", attack.port.applyAsInt(ports));
                         String from = "127.0.1." + (1 + ATTACKS.indexOf(attack));
                         threads.execute(() -> holdConnection(from, to, prefix));
                     }
                 }
                 if (agent != baseline) {
-                    threads.execute(() -> floodRecursiveQueries(ports[DNS]));
+                    threads.execute(() -> floodRecursiveQueries(ports.dns()));
                 }
                 legitimateClients.add(threads.submit(() -> {
                     while (System.nanoTime() - end < 0) {
-                        sendLegitimateRequests(agent, ports[DNS]);
+                        sendLegitimateRequests(agent, ports.dns());
                     }
                     return null;
                 }));

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Ports;
@@ -42,10 +43,11 @@ final class ConfigurationIT {
      */
     @Test
     void startsWithTestConfigurationOfConsulClientLibrary() throws Exception {
-        int[] ports = Ports.free(6);
+        AgentPorts ports = AgentPorts.free();
+        int httpsPort = Ports.free();
         Path second = Files.createFile(directory.resolve("second.json"));
         var setup = AgentProcess.agent()
-                .ports(ports[0], ports[1], ports[2], ports[3], ports[4])
+                .ports(ports)
                 .without("bootstrap_expect")
                 .without("client_addr")
                 .with("bootstrap", true)
@@ -70,12 +72,12 @@ final class ConfigurationIT {
                 .with(
                         "ports",
                         Map.of(
-                                "http", ports[0],
-                                "dns", ports[1],
-                                "serf_lan", ports[2],
-                                "server", ports[3],
-                                "serf_wan", ports[4],
-                                "https", ports[5],
+                                "http", ports.http(),
+                                "dns", ports.dns(),
+                                "serf_lan", ports.gossip(),
+                                "server", ports.rpc(),
+                                "serf_wan", ports.wan(),
+                                "https", httpsPort,
                                 "grpc", -1,
                                 "grpc_tls", -1))
                 .arguments("-config-file", second.toString());
@@ -100,19 +102,19 @@ final class ConfigurationIT {
     @Test
     void runsWithIpv6Only() throws Exception {
         assumeTrue(hasIpv6(), "this host has no IPv6");
-        int[] ports = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
         var setup = AgentProcess.agent()
                 .ports(ports)
-                .reachedAt("[::1]", ports[0])
+                .reachedAt("[::1]", ports.http())
                 .with("bind_addr", "::1")
                 .with("client_addr", "::1")
-                .with("retry_join", List.of("[::1]:" + ports[2]))
+                .with("retry_join", List.of("[::1]:" + ports.gossip()))
                 .with(
                         "service",
-                        new HashMap<>(
-                                Map.of("name", "web", "check", Map.of("tcp", "[::1]:" + ports[0], "interval", "1s"))));
+                        new HashMap<>(Map.of(
+                                "name", "web", "check", Map.of("tcp", "[::1]:" + ports.http(), "interval", "1s"))));
         try (AgentProcess agent = setup.start()) {
-            assertThat(agent.get("/v1/status/leader").text()).contains("\"[::1]:" + ports[3] + "\"");
+            assertThat(agent.get("/v1/status/leader").text()).contains("\"[::1]:" + ports.rpc() + "\"");
             await().untilAsserted(() -> assertThat(
                             agent.get("/v1/health/service/web?passing").text())
                     .contains("\"Address\":\"::1\""));
@@ -129,7 +131,7 @@ final class ConfigurationIT {
 
     @Test
     void httpsWithoutCertificateFailsValidationButAgentStarts() {
-        int[] ports = Ports.free(4);
+        AgentPorts ports = AgentPorts.free();
         var setup = AgentProcess.agent()
                 .with(
                         "ports",
@@ -139,13 +141,13 @@ final class ConfigurationIT {
                                 "serf_wan",
                                 -1,
                                 "https",
-                                ports[0],
+                                Ports.free(),
                                 "dns",
-                                ports[1],
+                                ports.dns(),
                                 "serf_lan",
-                                ports[2],
+                                ports.gossip(),
                                 "server",
-                                ports[3]));
+                                ports.rpc()));
         try (AgentProcess agent = setup.prepare()) {
             Launcher.Result validation = agent.cli(
                     "validate", agent.directory().resolve("agent.json").toString());

@@ -103,7 +103,7 @@ final class HostSettingsIT {
     void jwksDownloadRequiresTls12AndTrustedCa(String protocol, boolean hostHasCa, boolean methodHasCa, String error)
             throws Exception {
         Certificates certificates = Certificates.in(directory);
-        int port = Ports.free(1)[0];
+        int port = Ports.free();
         Process provider = startTlsServer(certificates, port, "-www -" + protocol);
         try (AgentProcess agent = agentWithAcls()
                 .environment("SSL_CERT_FILE", hostHasCa ? certificates.ca().toString() : "")
@@ -151,7 +151,7 @@ final class HostSettingsIT {
     @RequiresPrograms("openssl")
     void cloudLookupRequiresTls12(String protocol, String error) throws Exception {
         Certificates certificates = Certificates.in(directory);
-        int port = Ports.free(1)[0];
+        int port = Ports.free();
         String entry = "provider=aws tag_key=role region=r access_key_id=KEY secret_access_key=SECRET "
                 + "endpoint=https://127.0.0.1:"
                 + port;

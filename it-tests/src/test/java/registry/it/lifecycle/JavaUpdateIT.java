@@ -156,8 +156,8 @@ final class JavaUpdateIT {
     }
 
     private Process startController(AgentProcess agent) throws IOException {
-        Path config = Files.writeString(
-                directory.resolve("lb.yaml"), HAPROXY_CONFIG.formatted(agent.http(), Ports.free(1)[0]));
+        Path config =
+                Files.writeString(directory.resolve("lb.yaml"), HAPROXY_CONFIG.formatted(agent.http(), Ports.free()));
         var builder = new ProcessBuilder(Launcher.registryHaproxy().toString(), "run", "-exec", "-config=" + config)
                 .redirectErrorStream(true)
                 .redirectOutput(directory.resolve("log").toFile());

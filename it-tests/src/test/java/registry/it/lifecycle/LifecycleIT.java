@@ -22,9 +22,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
-import registry.it.fixture.Ports;
 import registry.it.fixture.ProcessStats;
 import registry.it.fixture.Sandbox;
 import registry.it.fixture.SharedAgentExtension;
@@ -35,8 +35,6 @@ import registry.it.fixture.SharedAgentExtension;
  */
 @ExtendWith(SharedAgentExtension.class)
 final class LifecycleIT {
-    private static final int HTTP = 0;
-    private static final int GOSSIP = 2;
 
     @Test
     void serverExitsWithZeroOnSignal() throws Exception {
@@ -236,12 +234,12 @@ final class LifecycleIT {
     void reportsPortThatIsInUse() throws Exception {
         try (var holder = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             int taken = holder.getLocalPort();
-            int[] free = Ports.free(5);
-            for (int i : new int[] {HTTP, GOSSIP}) {
-                int[] ports = free.clone();
-                ports[i] = taken;
+            AgentPorts free = AgentPorts.free();
+            var httpTaken = new AgentPorts(taken, free.dns(), free.gossip(), free.rpc(), free.wan());
+            var gossipTaken = new AgentPorts(free.http(), free.dns(), taken, free.rpc(), free.wan());
+            for (AgentPorts ports : List.of(httpTaken, gossipTaken)) {
                 String output = startupError(AgentProcess.agent().ports(ports));
-                assertThat(output).as("port index " + i).contains(Integer.toString(taken));
+                assertThat(output).as(ports.toString()).contains(Integer.toString(taken));
             }
         }
     }

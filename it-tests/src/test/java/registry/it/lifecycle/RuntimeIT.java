@@ -137,7 +137,7 @@ final class RuntimeIT {
     void tlsChecksTrustOnlyTheCasOfTheHost(boolean isInstalled, String status) throws Exception {
         assumeTrue(isRoot(), "mounts need root");
         Certificates certificates = Certificates.in(directory);
-        int port = Ports.free(1)[0];
+        int port = Ports.free();
         String install = "mount --bind $0 /etc/ssl/certs/ca-certificates.crt && exec \"$@\"";
         String checks = """
                 checks = [
@@ -188,7 +188,7 @@ final class RuntimeIT {
                 """;
         Launcher.Result result = Launcher.run(List.of("sh", "-c", script, "" + directory), Map.of(), "");
         assertThat(result.exit()).as(result.all()).isZero();
-        int port = Ports.free(1)[0];
+        int port = Ports.free();
         String url = "https://localhost:" + port + "/v1/status/leader";
         try (AgentProcess agent = AgentProcess.agent()
                 .environment("SSL_CERT_FILE", directory + "/cert.pem")

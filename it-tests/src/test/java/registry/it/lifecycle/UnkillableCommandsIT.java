@@ -240,7 +240,7 @@ final class UnkillableCommandsIT {
                 haproxy: {binary: %s, config: haproxy.cfg, socket: admin.sock}
                 services:
                   web: {bind: "127.0.0.1:%d"}
-                """.formatted(agent.http(), binary, Ports.free(1)[0]);
+                """.formatted(agent.http(), binary, Ports.free());
         Path file = Files.writeString(directory.resolve("haproxy.yaml"), config);
         return start(Launcher.registryHaproxy(), "run", "-exec", "-config=" + file);
     }

@@ -142,7 +142,7 @@ final class LongRunIT {
     }
 
     private Process startHaproxy(Cluster cluster) throws IOException, InterruptedException {
-        frontendPort = Ports.free(1)[0];
+        frontendPort = Ports.free();
         for (Node client : cluster.clients()) {
             var backend = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
             backend.createContext("/", exchange -> {
@@ -184,7 +184,7 @@ final class LongRunIT {
                                         .map(node -> node.client().agent().toString())
                                         .toList()),
                         token,
-                        Ports.free(1)[0],
+                        Ports.free(),
                         JobWorkload.PUBLISHED_TAG,
                         frontendPort));
         Process registryHaproxy = Launcher.startRegistryHaproxy(configFile, tempDir.resolve("registry-haproxy.log"));

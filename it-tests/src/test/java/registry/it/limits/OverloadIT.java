@@ -26,8 +26,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.common.client.RegistryClient;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
-import registry.it.fixture.Ports;
 
 /**
  * Tests agents under a load that would exhaust their memory or file descriptors. The load must neither crash an agent
@@ -48,7 +48,7 @@ final class OverloadIT {
     }
 
     private void startServerAndClient() {
-        int[] ports = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
         server = AgentProcess.agent()
                 .ports(ports)
                 .environment("REGISTRY_HEAP", "160m")
@@ -57,7 +57,7 @@ final class OverloadIT {
                 .with("node_name", "c1")
                 .with("server", false)
                 .without("bootstrap_expect")
-                .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                .with("retry_join", List.of("127.0.0.1:" + ports.gossip()))
                 .environment("REGISTRY_HEAP", "96m")
                 .start();
     }
@@ -131,7 +131,7 @@ final class OverloadIT {
     @Test
     void reservesFileDescriptorsForDatabase() throws Exception {
         var lowFileLimit = List.of("sh", "-c", "ulimit -n 256; exec \"$@\"", "sh");
-        int[] ports = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
         List<Socket> idle = new ArrayList<>();
         try (AgentProcess agent = AgentProcess.agent()
                         .ports(ports)
@@ -145,7 +145,7 @@ final class OverloadIT {
                     .PUT(HttpRequest.BodyPublishers.ofByteArray(value))
                     .build();
             while (idle.size() < 600) {
-                int httpOrServer = ports[idle.size() % 2 * 3];
+                int httpOrServer = idle.size() % 2 == 0 ? ports.http() : ports.rpc();
                 idle.add(new Socket(InetAddress.getLoopbackAddress(), httpOrServer));
             }
             // The writer connects only after all idle connections are open. Otherwise, its connection would be the

@@ -24,9 +24,9 @@ import registry.api.json.Json;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 import registry.common.util.ByteArrays;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Certificates;
-import registry.it.fixture.Ports;
 
 /**
  * Tests which peers may connect to a server's RPC port at each step of the TLS and gossip encryption guides. The server
@@ -92,7 +92,7 @@ final class AdmissionIT {
     @ParameterizedTest
     @MethodSource("recipes")
     void grantsPeersTheAccessReportedInStartupLog(Recipe recipe) throws Exception {
-        int[] ports = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
         try (AgentProcess server = configure(recipe.server, certificates.agent(), certificates.agentKey())
                         .ports(ports)
                         .start();
@@ -100,12 +100,12 @@ final class AdmissionIT {
                         .with("node_name", "c1")
                         .with("server", false)
                         .without("bootstrap_expect")
-                        .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                        .with("retry_join", List.of("127.0.0.1:" + ports.gossip()))
                         .start()) {
             await().until(() ->
                     client.client().put("/v1/kv/key", new byte[1], WAIT_TIMEOUT).isOk());
 
-            int port = ports[3];
+            int port = ports.rpc();
             String plain = access(server, () -> new Socket("127.0.0.1", port));
             assertThat(plain).isEqualTo(recipe.unauthenticated);
             if (recipe.server.contains("cert")) {

@@ -15,8 +15,8 @@ import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
 import registry.common.util.ByteArrays;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
-import registry.it.fixture.Ports;
 
 /** Sends forged gossip records to real agents. Gossip alone must not redirect or stop requests. */
 final class ForgedGossipIT {
@@ -33,15 +33,15 @@ final class ForgedGossipIT {
 
     @Test
     void forgedServerRecordsDoNotCutOffClientAgent() throws Exception {
-        int[] serverPorts = Ports.free(5);
-        int[] clientPorts = Ports.free(5);
+        AgentPorts serverPorts = AgentPorts.free();
+        AgentPorts clientPorts = AgentPorts.free();
         try (AgentProcess server = AgentProcess.agent().ports(serverPorts).start();
                 AgentProcess client = AgentProcess.agent()
                         .ports(clientPorts)
                         .with("node_name", "c1")
                         .with("server", false)
                         .without("bootstrap_expect")
-                        .with("retry_join", List.of("127.0.0.1:" + serverPorts[2]))
+                        .with("retry_join", List.of("127.0.0.1:" + serverPorts.gossip()))
                         .start()) {
             await().until(() -> writes(client));
             JsonNode self = server.getJson("/v1/agent/self");
@@ -53,7 +53,7 @@ final class ForgedGossipIT {
             long farFuture =
                     System.currentTimeMillis() + Duration.ofDays(300_000).toMillis();
             List<Map<String, Object>> records = List.of(
-                    serverRecord("n1", nodeId, serverPorts[2], Long.MAX_VALUE, metadata),
+                    serverRecord("n1", nodeId, serverPorts.gossip(), Long.MAX_VALUE, metadata),
                     serverRecord("n1", nodeId, 9, farFuture, metadata),
                     serverRecord("same-raft-id", UUID.randomUUID().toString(), 9, 1, metadata),
                     serverRecord(
@@ -63,8 +63,8 @@ final class ForgedGossipIT {
                             1,
                             Map.of("raft_id", "invented", "cluster_id", metadata.get("cluster_id"), "heap", "1 full")));
 
-            try (Socket _ = send(records, clientPorts[2]);
-                    Socket _ = send(records, serverPorts[2])) {
+            try (Socket _ = send(records, clientPorts.gossip());
+                    Socket _ = send(records, serverPorts.gossip())) {
                 // Confirm that the message was accepted. Gossip is trusted for membership, so the
                 // forged member appears.
                 await().until(() ->

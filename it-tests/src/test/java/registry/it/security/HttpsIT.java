@@ -35,7 +35,7 @@ final class HttpsIT {
     @Test
     void commandsAndWatchesWorkWithoutPlainHttp(@TempDir Path directory) throws Exception {
         Certificates certificates = Certificates.in(directory);
-        int port = Ports.free(1)[0];
+        int port = Ports.free();
         Path socket = directory.resolve("s");
         Path watched = directory.resolve("watched");
         var setup = certificates
@@ -111,7 +111,7 @@ final class HttpsIT {
         Path renewedKey = directory.resolve("dc1-server-consul-1-key.pem");
         String first = Files.readString(certificates.agent());
         String firstKey = Files.readString(certificates.agentKey());
-        int port = Ports.free(1)[0];
+        int port = Ports.free();
         var setup = certificates.addTo(AgentProcess.agent()).with("auto_reload_config", true);
         try (AgentProcess agent = setup.httpsPort(port).start()) {
             Callable<Boolean> reportsFailure =
@@ -148,7 +148,7 @@ final class HttpsIT {
                 directory.resolve("java.security"),
                 "jdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^18, ChaCha20-Poly1305 KeyUpdate 2^18");
         Certificates certificates = Certificates.in(directory);
-        int port = Ports.free(1)[0];
+        int port = Ports.free();
         var setup = certificates
                 .addTo(AgentProcess.agent())
                 .with("verify_incoming_https", false)

@@ -25,16 +25,16 @@ import org.xbill.DNS.SimpleResolver;
 import org.xbill.DNS.Type;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
-import registry.it.fixture.Ports;
 
 /**
  * Tests which ACL token the watches in an agent's configuration use. Each token can read only the key with its name, so
  * the input of a handler identifies the token.
  */
 final class WatchTokenIT {
-    private final int[] ports = Ports.free(5);
+    private final AgentPorts ports = AgentPorts.free();
 
     @TempDir
     private Path directory;
@@ -155,7 +155,7 @@ final class WatchTokenIT {
     }
 
     private int dnsStatus() throws IOException {
-        var resolver = new SimpleResolver(new InetSocketAddress("127.0.0.1", ports[1]));
+        var resolver = new SimpleResolver(new InetSocketAddress("127.0.0.1", ports.dns()));
         resolver.setTimeout(WAIT_TIMEOUT);
         Record question = Record.newRecord(Name.fromString("n1.node.consul."), Type.A, DClass.IN);
         return resolver.send(Message.newQuery(question)).getRcode();

@@ -27,9 +27,9 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
 import registry.common.os.DurableFiles;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
-import registry.it.fixture.Ports;
 
 /**
  * Tests saving and restoring snapshots. A restore must be atomic, and must also work in a cluster other than the one
@@ -144,14 +144,14 @@ final class SnapshotIT {
      */
     @Test
     void agentStateOverridesRestoredCatalog() throws Exception {
-        int[] ports = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
         Path data = dir.resolve("c");
         try (AgentProcess server = AgentProcess.agent().ports(ports).start();
                 AgentProcess client = AgentProcess.agent()
                         .without("bootstrap_expect")
                         .with("server", false)
                         .with("node_name", "c")
-                        .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                        .with("retry_join", List.of("127.0.0.1:" + ports.gossip()))
                         .with("service", Map.of("name", "web", "check", Map.of("ttl", "1h")))
                         .dataDir(data)
                         .start()) {

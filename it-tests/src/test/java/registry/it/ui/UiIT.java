@@ -32,9 +32,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Browser;
-import registry.it.fixture.Ports;
 
 /** Tests the web UI in Chromium against an agent without ACLs. */
 final class UiIT {
@@ -46,8 +46,8 @@ final class UiIT {
     @BeforeAll
     static void start(@TempDir Path profile) throws Exception {
         Browser.assumeInstalled();
-        int[] ports = Ports.free(5);
-        dnsPort = ports[1];
+        AgentPorts ports = AgentPorts.free();
+        dnsPort = ports.dns();
         agent = AgentProcess.agent()
                 .ports(ports)
                 .with("ui_config", Map.of("enabled", true))

@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
-import registry.it.fixture.Ports;
 
 /**
  * Tests that the current version opens data directories from earlier versions without losing data. Each fixture under
@@ -148,14 +148,14 @@ final class EarlierDataIT {
     @Test
     void clientAgentKeepsItsServicesAndChecks() throws Exception {
         Path data = unpack("0.9.0", "client");
-        int[] ports = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
         var fileCheck = Map.of("id", "cachettl", "ttl", "876000h");
         try (AgentProcess client = AgentProcess.agent()
                 .with("node_name", "old-client")
                 .with("node_id", "22222222-2222-2222-2222-222222222222")
                 .with("server", false)
                 .without("bootstrap_expect")
-                .with("retry_join", List.of("127.0.0.1:" + ports[2]))
+                .with("retry_join", List.of("127.0.0.1:" + ports.gossip()))
                 .with("service", Map.of("name", "cache", "check", fileCheck))
                 .dataDir(data)
                 .prepare()) {

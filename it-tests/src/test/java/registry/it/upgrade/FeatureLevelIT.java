@@ -21,9 +21,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
-import registry.it.fixture.Ports;
 
 /**
  * Tests upgrades and rollbacks in a cluster that runs two builds. The older build is this distribution. The newer build
@@ -41,7 +41,7 @@ final class FeatureLevelIT {
     void serverCanBeRolledBackUntilANewFeatureIsUsed() throws Exception {
         Path newer = buildWithTrialFeature();
         Path older = Launcher.registry();
-        int[] ports = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
         try (AgentProcess s1 = server("s1", newer, ports)
                         .ports(ports)
                         .with("bootstrap_expect", 3)
@@ -102,11 +102,11 @@ final class FeatureLevelIT {
         }
     }
 
-    private static AgentProcess.Builder server(String name, Path launcher, int[] firstServerPorts) {
+    private static AgentProcess.Builder server(String name, Path launcher, AgentPorts firstServerPorts) {
         return AgentProcess.agent()
                 .command(launcher)
                 .with("node_name", name)
-                .with("retry_join", List.of("127.0.0.1:" + firstServerPorts[2]))
+                .with("retry_join", List.of("127.0.0.1:" + firstServerPorts.gossip()))
                 .with("performance", Map.of("raft_multiplier", 10));
     }
 

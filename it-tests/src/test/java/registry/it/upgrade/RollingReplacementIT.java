@@ -148,7 +148,7 @@ final class RollingReplacementIT {
             }
         }
         cluster.restart(cluster.nodes());
-        int frontendPort = Ports.free(1)[0];
+        int frontendPort = Ports.free();
         startHaproxy(frontendPort);
         try (var client = new RegistryClient(URI.create("http://127.0.0.1:" + frontendPort), null)) {
             await().ignoreExceptions()

@@ -18,11 +18,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Node;
-import registry.it.fixture.Ports;
 
 /**
  * Tests that the current version works together with the previous release, during a rolling upgrade and across
@@ -140,8 +140,8 @@ final class RollingUpgradeIT {
     @Test
     void keepsAcknowledgedWritesDuringRollingUpgrade() throws Exception {
         assumeTrue(Files.exists(PREVIOUS_RELEASE), "the previous release has not been built");
-        int[] ports = Ports.free(5);
-        List<String> join = List.of("127.0.0.1:" + ports[2]);
+        AgentPorts ports = AgentPorts.free();
+        List<String> join = List.of("127.0.0.1:" + ports.gossip());
         var first = AgentProcess.agent()
                 .command(PREVIOUS_RELEASE)
                 .ports(ports)
@@ -241,12 +241,13 @@ final class RollingUpgradeIT {
         }
     }
 
-    private static AgentProcess federatedServer(Path command, String datacenter, int[] ports, int[] remotePorts) {
+    private static AgentProcess federatedServer(
+            Path command, String datacenter, AgentPorts ports, AgentPorts remotePorts) {
         return AgentProcess.agent()
                 .command(command)
                 .ports(ports)
                 .with("datacenter", datacenter)
-                .with("retry_join_wan", List.of("127.0.0.1:" + remotePorts[3]))
+                .with("retry_join_wan", List.of("127.0.0.1:" + remotePorts.rpc()))
                 .prepare();
     }
 
@@ -258,13 +259,13 @@ final class RollingUpgradeIT {
     @Test
     void federatesWithDatacenterOnPreviousRelease() throws Exception {
         assumeTrue(Files.exists(PREVIOUS_RELEASE), "the previous release has not been built");
-        int[] ports = Ports.free(5);
-        int[] remotePorts = Ports.free(5);
+        AgentPorts ports = AgentPorts.free();
+        AgentPorts remotePorts = AgentPorts.free();
         AgentProcess.Builder client = AgentProcess.agent()
                 .with("datacenter", "dc2")
                 .with("node_name", "c1")
                 .with("server", false)
-                .with("retry_join", List.of("127.0.0.1:" + remotePorts[2]))
+                .with("retry_join", List.of("127.0.0.1:" + remotePorts.gossip()))
                 .without("bootstrap_expect");
         try (AgentProcess dc1Server = federatedServer(Launcher.registry(), "dc1", ports, remotePorts);
                 AgentProcess dc2Server = federatedServer(PREVIOUS_RELEASE, "dc2", remotePorts, ports);
