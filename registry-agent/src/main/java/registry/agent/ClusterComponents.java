@@ -33,6 +33,7 @@ import registry.common.identity.MembershipView;
 import registry.common.net.IpAddresses;
 import registry.common.os.AsyncLogStream;
 import registry.common.task.Clock;
+import registry.rpc.Credential;
 import registry.rpc.Datacenters;
 import registry.rpc.RetryingServerClient;
 import registry.rpc.ServerClient;
@@ -217,10 +218,11 @@ final class ClusterComponents {
      * the leader registers the node again. A failure is only logged.
      */
     void removeProtectedNode(NodeStorage storage) {
+        var identity = new Credential.Token(storage.tokens.nodeSecret());
         var request = ServerRequest.of(
-                AgentNodeEndpoint.LEAVE, config.node().name(), Map.of("id", List.of(storage.node.id())));
+                AgentNodeEndpoint.LEAVE, identity, config.node().name(), Map.of("id", List.of(storage.node.id())));
         try {
-            router.call(request.withToken(storage.tokens.nodeSecret()), LEAVE_TIMEOUT);
+            router.call(request, LEAVE_TIMEOUT);
         } catch (ApiException e) {
             log.warn(
                     "failed to confirm leave; if the node stays in the catalog, run registry force-leave: node={} error=\"{}\"",

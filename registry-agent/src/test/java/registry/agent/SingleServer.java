@@ -5,9 +5,9 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import registry.agent.token.AgentTokenClient;
 import registry.api.json.Json;
 import registry.common.task.Clock;
+import registry.rpc.Credential;
 import registry.rpc.transport.Transport;
 import registry.server.Server;
 import registry.server.ServerRoutes;
@@ -62,10 +62,10 @@ public final class SingleServer implements AutoCloseable {
 
     /** Creates a policy and a token that has it, and returns the token's secret. */
     public String createToken(String managementToken, String policy, String rules) {
-        var client = new AgentTokenClient(server, () -> managementToken);
-        client.write(ServerRoutes.find("PUT /v1/acl/policy"), Map.of("Name", policy, "Rules", rules));
+        var operator = new Credential.Token(managementToken);
+        server.write(ServerRoutes.find("PUT /v1/acl/policy"), operator, Map.of("Name", policy, "Rules", rules));
         var token = Map.of("Policies", List.of(Map.of("Name", policy)));
-        return Json.tree(client.write(ServerRoutes.find("PUT /v1/acl/token"), token)
+        return Json.tree(server.write(ServerRoutes.find("PUT /v1/acl/token"), operator, token)
                         .body())
                 .path("SecretID")
                 .asText();

@@ -2,6 +2,9 @@ package registry.rpc;
 
 /** The credential that authorizes a {@link ServerRequest}. */
 public sealed interface Credential {
+    /** No token. The servers use the anonymous token, unless a {@link ServerClient} adds one of the agent's tokens. */
+    Credential NONE = new Token("");
+
     /** Returns the secret to send to another process, or "" for the anonymous token. */
     String secret();
 

@@ -100,9 +100,9 @@ public interface ServerClient {
      * @throws ApiException {@code UNKNOWN} if the thread is interrupted, because the write may still be applied. Other
      *     failures are reported as for {@link #call(ServerRequest)}.
      */
-    default ApiResponse write(RpcRoute route, Object body) {
+    default ApiResponse write(RpcRoute route, Credential credential, Object body) {
         try {
-            return call(ServerRequest.of(route).withBody(Json.write(body)));
+            return call(ServerRequest.of(route, credential).withBody(Json.write(body)));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new ApiException(ApiException.Kind.UNKNOWN, "interrupted", e);

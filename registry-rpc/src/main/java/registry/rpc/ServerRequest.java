@@ -43,25 +43,23 @@ public record ServerRequest(
     /** The parameter that requests indented JSON. Every route accepts it. */
     public static final String PRETTY_PARAM = "pretty";
 
-    /**
-     * Returns a non-blocking request without a body. The request uses the current thread's token from
-     * {@link TokenContext}.
-     */
-    public static ServerRequest of(RpcRoute route, String name, Map<String, List<String>> params) {
-        return of(route, new Credential.Token(TokenContext.secret()), r -> {
+    /** Returns a non-blocking request without a body. */
+    public static ServerRequest of(
+            RpcRoute route, Credential credential, String name, Map<String, List<String>> params) {
+        return of(route, credential, r -> {
             r.name = name;
             r.params = params;
         });
     }
 
-    /** Returns a request like {@link #of(RpcRoute, String, Map)}, without parameters. */
-    public static ServerRequest of(RpcRoute route, String name) {
-        return of(route, name, Map.of());
+    /** Returns a non-blocking request without parameters or a body. */
+    public static ServerRequest of(RpcRoute route, Credential credential, String name) {
+        return of(route, credential, name, Map.of());
     }
 
-    /** Returns a request like {@link #of(RpcRoute, String, Map)}, without a name or parameters. */
-    public static ServerRequest of(RpcRoute route) {
-        return of(route, "");
+    /** Returns a non-blocking request without a name, parameters or a body. */
+    public static ServerRequest of(RpcRoute route, Credential credential) {
+        return of(route, credential, "");
     }
 
     /** Creates a request by applying {@code initializer} to a builder with default values. */

@@ -75,10 +75,10 @@ class RetryingServerClientTest {
     @Test
     void retriesUnknownOutcomeOnAnotherServerWithSameId() {
         first.failures.add(Kind.UNKNOWN);
-        assertThat(client.write(WRITE, "x").body()).isEqualTo(Json.write("second"));
+        assertThat(client.write(WRITE, Credential.NONE, "x").body()).isEqualTo(Json.write("second"));
         assertThat(sent).hasSize(2).doesNotContainNull();
         assertThat(sent.get(1)).isEqualTo(sent.get(0).asRetry());
-        client.write(WRITE, "y");
+        client.write(WRITE, Credential.NONE, "y");
         assertThat(Objects.requireNonNull(sent.get(2)).number())
                 .isGreaterThan(Objects.requireNonNull(sent.get(1)).number());
     }
@@ -88,14 +88,15 @@ class RetryingServerClientTest {
         requestIdsRequired = false;
         first.failures.addAll(List.of(Kind.NO_LEADER, Kind.UNKNOWN));
         second.failures.add(Kind.UNKNOWN);
-        assertThatThrownBy(() -> client.write(WRITE, "x")).hasMessage("second");
+        assertThatThrownBy(() -> client.write(WRITE, Credential.NONE, "x")).hasMessage("second");
         assertThat(sent).hasSize(2).containsOnlyNulls();
     }
 
     @Test
     void retriesReadOnAnotherServerWhenNoLeader() throws InterruptedException {
         first.failures.add(Kind.NO_LEADER);
-        ServerRequest read = ServerRequest.of(new RpcRoute.Unknown("Test.Read", RpcRoute.Kind.QUERY), "x");
+        ServerRequest read =
+                ServerRequest.of(new RpcRoute.Unknown("Test.Read", RpcRoute.Kind.QUERY), Credential.NONE, "x");
         assertThat(client.call(read)).isEqualTo(REPLY);
         first.failures.add(Kind.REFUSED);
         assertThatThrownBy(() -> client.call(read)).hasMessage("first");

@@ -26,7 +26,6 @@ import registry.rpc.RequestLimits;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.rpc.WriteContext;
 import registry.server.acl.AclFeature;
 import registry.server.acl.AclTables;
@@ -212,11 +211,6 @@ public final class Server implements ServerClient, AutoCloseable {
         AclFeature.startReplication(context, primary);
     }
 
-    /** Returns a client whose requests this server handles locally, with every permission. */
-    public ServerClient privilegedClient() {
-        return request -> call(request.with(Credential.ServerAuthority.INSTANCE));
-    }
-
     /**
      * Writes a snapshot archive that contains every write acknowledged before this call. Works on a follower too, and
      * needs no token, because the data comes from this process.
@@ -287,11 +281,10 @@ public final class Server implements ServerClient, AutoCloseable {
         boolean mayUseLog = false;
         ApiResponse response;
         try {
-            Credential credential =
-                    request.route().has(RouteFlag.ANONYMOUS) ? new Credential.Token("") : request.credential();
+            Credential credential = request.route().has(RouteFlag.ANONYMOUS) ? Credential.NONE : request.credential();
             Authorizer caller = access.resolve(state, credential);
             mayUseLog = allowsAnonymous || !caller.accessor().equals(Authorizer.ANONYMOUS);
-            response = TokenContext.as(request.token(), () -> handleWrite(state, caller, request));
+            response = handleWrite(state, caller, request);
         } catch (ApiException e) {
             if (e.kind().isRejection()) {
                 retryFence.confirm(e, mayUseLog);

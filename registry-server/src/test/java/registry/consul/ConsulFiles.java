@@ -14,6 +14,8 @@ import java.util.zip.GZIPInputStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 import registry.api.json.Json;
+import registry.rpc.Consistency;
+import registry.rpc.ServerRequest;
 import registry.server.TestServer;
 import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotEndpoint;
@@ -97,7 +99,7 @@ final class ConsulFiles {
         var out = new ByteArrayOutputStream();
         try {
             imported.writeTo(out);
-            new RestoreUploader(test.server).run(new ByteArrayInputStream(out.toByteArray()));
+            new RestoreUploader(test.server, test.credential).run(new ByteArrayInputStream(out.toByteArray()));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -106,7 +108,8 @@ final class ConsulFiles {
     /** Returns a snapshot archive of the server's state. */
     static byte[] save(TestServer test) throws IOException, InterruptedException {
         var out = new ByteArrayOutputStream();
-        test.server.call(SnapshotEndpoint.save()).writeTo(out);
+        var save = ServerRequest.of(SnapshotEndpoint.SAVE, test.credential).with(Consistency.CONSISTENT);
+        test.server.call(save.streamed(true)).writeTo(out);
         return out.toByteArray();
     }
 }

@@ -28,7 +28,6 @@ import registry.api.KvPair;
 import registry.api.Node;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
-import registry.rpc.TokenContext;
 import registry.server.TestServer;
 import registry.server.acl.ReplicatedAclTable;
 import registry.server.catalog.CatalogTable;
@@ -140,10 +139,7 @@ class ConsulStateTest {
                         .until(() -> !test.text("GET /v1/acl/tokens", "", "token=root")
                                 .isEmpty());
                 ConsulState.Imported imported = ConsulFiles.convert(from);
-                TokenContext.as("root", () -> {
-                    ConsulFiles.restore(test, imported);
-                    return true;
-                });
+                ConsulFiles.restore(test.as("root"), imported);
                 assertThat(test.state().index(ReplicatedAclTable.IMPORTED)).isPositive();
                 String management = "token=11111111-2222-4333-8444-555555555555";
                 var key = test.get("GET /v1/kv/", "app/config/flags", management);

@@ -24,7 +24,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 import registry.api.ApiException;
 import registry.common.acl.DefaultPolicy;
 import registry.consul.PolicyGenerator.Stricter;
-import registry.rpc.TokenContext;
 import registry.server.TestServer;
 import registry.server.config.AclConfig;
 
@@ -163,7 +162,7 @@ class PolicyComparisonTest {
         consul.call("PUT", "/v1/acl/token", ROOT, token.body());
         expected.add(new Expected(token, consul.call("POST", AUTHORIZE, token.secret(), PROBES)));
         if (isInRegistry) {
-            TokenContext.as(ROOT, () -> registry.write("PUT /v1/acl/token", "", token.body()));
+            registry.as(ROOT).write("PUT /v1/acl/token", "", token.body());
             compareDecisions("API", registry, expected.getLast());
         }
     }
@@ -194,10 +193,7 @@ class PolicyComparisonTest {
     private void compareAfterImport(ConsulServer consul, TestServer registry, List<Expected> tokens)
             throws IOException, InterruptedException {
         ConsulState.Imported imported = ConsulFiles.convert(consul.saveSnapshot(dir.resolve("consul.snap")));
-        TokenContext.as(ROOT, () -> {
-            ConsulFiles.restore(registry, imported);
-            return true;
-        });
+        ConsulFiles.restore(registry.as(ROOT), imported);
         String report = imported.report().text();
         for (Expected expected : tokens) {
             Token token = expected.token();
@@ -233,7 +229,7 @@ class PolicyComparisonTest {
 
     private static boolean accepts(TestServer registry, Policy policy) {
         try {
-            TokenContext.as(ROOT, () -> registry.write("PUT /v1/acl/policy", "", policy.body()));
+            registry.as(ROOT).write("PUT /v1/acl/policy", "", policy.body());
             return true;
         } catch (ApiException e) {
             return false;
@@ -255,7 +251,7 @@ class PolicyComparisonTest {
     }
 
     private static JsonNode authorize(TestServer registry, Token token) {
-        return TokenContext.as(token.secret(), () -> registry.write("POST " + AUTHORIZE, "", PROBES));
+        return registry.as(token.secret()).write("POST " + AUTHORIZE, "", PROBES);
     }
 
     private void check(boolean condition, String difference) {

@@ -20,7 +20,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
-import registry.rpc.TokenContext;
 import registry.server.TestServer;
 import registry.server.acl.AclEndpoint;
 import registry.server.config.AclConfig;
@@ -63,17 +62,14 @@ class UnreadablePolicyTest {
                     .until(() -> test.text("GET /v1/acl/token/self", "", "token=root")
                             .contains("root"));
             ConsulState.Imported imported = importSnapshot();
-            TokenContext.as("root", () -> {
-                ConsulFiles.restore(test, imported);
-                return true;
-            });
+            ConsulFiles.restore(test.as("root"), imported);
 
             update(test, "p1", "broken", MISSING_BRACE);
             update(test, "p2", "renamed", UNKNOWN_NAME);
             assertThatThrownBy(() -> update(test, "p2", "renamed", UNKNOWN_NAME + "\n"))
                     .hasMessage("Failed to parse ACL rules: unknown name \"kv\"");
             for (String secret : List.of("direct", "by-role")) {
-                assertThatThrownBy(() -> TokenContext.as(secret, () -> test.put("a", "1")))
+                assertThatThrownBy(() -> test.as(secret).put("a", "1"))
                         .hasMessage("Permission denied: " + ERROR)
                         .isInstanceOfSatisfying(
                                 ApiException.class, e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.FORBIDDEN));
@@ -82,7 +78,7 @@ class UnreadablePolicyTest {
 
             update(test, "p1", "broken", "key \"a\" { policy = \"write\" }");
             for (String secret : List.of("direct", "by-role")) {
-                assertThat(TokenContext.as(secret, () -> test.put("a", "1"))).isTrue();
+                assertThat(test.as(secret).put("a", "1")).isTrue();
             }
         }
     }
@@ -94,7 +90,7 @@ class UnreadablePolicyTest {
 
     private static void update(TestServer test, String id, String name, String rules) {
         var body = Map.of("Name", name, "Description", "updated", "Rules", rules);
-        TokenContext.as("admin", () -> test.write("PUT /v1/acl/policy/", id, body));
+        test.as("admin").write("PUT /v1/acl/policy/", id, body);
     }
 
     /** Adds the policies, roles and tokens to a recorded snapshot, and imports the result. */

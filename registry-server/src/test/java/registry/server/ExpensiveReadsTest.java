@@ -17,7 +17,6 @@ import registry.common.acl.Rule;
 import registry.common.limit.ClientQuota;
 import registry.common.limit.ExpensiveWork;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.server.config.AclConfig;
 import registry.server.health.summary.HealthSummaryEndpoint;
 import registry.server.txn.TxnEndpoint;
@@ -41,7 +40,8 @@ class ExpensiveReadsTest {
                     {"Node": "n%d", "Address": "x", "Service": {"Service": "web"},
                      "Checks": [{"CheckID": "c", "ServiceID": "web"}]}
                     """.formatted(i);
-            TokenContext.as("root", () -> test.put(key, "x") && test.register(node));
+            test.as("root").put(key, "x");
+            test.as("root").register(node);
         }
     }
 
@@ -100,7 +100,7 @@ class ExpensiveReadsTest {
         ServerRequest nodes = read("GET /v1/catalog/nodes", "").withClient(FLOODER);
         TestServer.get(test.callAsync(nodes));
         assertThat(test.server.tryQuery(nodes)).isNotNull();
-        TokenContext.as("root", () -> test.register("{\"Node\": \"new\", \"Address\": \"x\"}"));
+        test.as("root").register("{\"Node\": \"new\", \"Address\": \"x\"}");
         assertThat(test.server.tryQuery(nodes)).isNull();
         try (var _ = occupy()) {
             assertThat(test.callAsync(nodes)).isNotDone();

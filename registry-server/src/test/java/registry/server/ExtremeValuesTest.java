@@ -46,6 +46,7 @@ import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.common.task.VirtualClock;
 import registry.rpc.ApiResponse;
+import registry.rpc.Consistency;
 import registry.rpc.Credential;
 import registry.rpc.RequestId;
 import registry.rpc.RouteFlag;
@@ -323,7 +324,7 @@ class ExtremeValuesTest {
     /** Sends a random request. It may be rejected, but must not cause an internal error. */
     private void send(ServerRoute<?> route, Set<String> neverSucceeded) throws InterruptedException {
         json.setExtremeRate(json.pick(EXTREME_RATES));
-        ServerRequest request = ServerRequest.of(route, name(route), parameters(route));
+        ServerRequest request = ServerRequest.of(route, Credential.NONE, name(route), parameters(route));
         request = request.withBody(body(route).getBytes(UTF_8));
         boolean restricted = route.kind() == RpcRoute.Kind.QUERY && json.pick(List.of(true, false, false));
         ApiResponse response;
@@ -409,7 +410,7 @@ class ExtremeValuesTest {
         json.setExtremeRate(json.pick(EXTREME_RATES));
         String report = json.object(HaproxyReport.class, RecordComponent::getName);
         var write = new KvWrite(KvWrite.Verb.SET, "registry-haproxy/a", report.getBytes(UTF_8), 0, 0, null);
-        test.server.privilegedClient().call(TestServer.request(write));
+        test.server.call(TestServer.request(write).with(Credential.ServerAuthority.INSTANCE));
     }
 
     /**
@@ -465,8 +466,9 @@ class ExtremeValuesTest {
     }
 
     private void saveArchive() throws InterruptedException {
-        ServerRequest save = SnapshotEndpoint.save().streamed(false);
-        archive = test.server.privilegedClient().call(save).body();
+        ServerRequest save = ServerRequest.of(SnapshotEndpoint.SAVE, Credential.ServerAuthority.INSTANCE)
+                .with(Consistency.CONSISTENT);
+        archive = test.server.call(save).body();
     }
 
     /**

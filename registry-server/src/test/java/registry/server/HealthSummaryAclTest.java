@@ -16,8 +16,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.common.identity.MembershipView;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.server.config.AclConfig;
 import registry.server.health.summary.HealthSummaryEndpoint;
 import registry.server.raft.Consensus;
@@ -32,12 +32,11 @@ class HealthSummaryAclTest {
     @BeforeEach
     void removeNode(@TempDir Path directory) {
         test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve);
-        TokenContext.as(PermissionProbes.ALL, () -> {
-            register("node1", "ledger");
-            register("node1", "shop");
-            register("node2", "shop");
-            return test.deregister("{\"Node\": \"node1\"}");
-        });
+
+        register("node1", "ledger");
+        register("node1", "shop");
+        register("node2", "shop");
+        test.as(PermissionProbes.ALL).deregister("{\"Node\": \"node1\"}");
     }
 
     @Test
@@ -81,13 +80,16 @@ class HealthSummaryAclTest {
     private void dismiss(String id, String denial) {
         TestServer.write(
                 test.server,
-                ServerRequest.of(TestRoutes.named("PUT /v1/health/dismiss/"), id)
-                        .withToken(PermissionProbes.ALL + denial));
+                ServerRequest.of(
+                        TestRoutes.named("PUT /v1/health/dismiss/"),
+                        new Credential.Token(PermissionProbes.ALL + denial),
+                        id));
     }
 
     private void register(String node, String service) {
-        test.register(
-                "{\"Node\": \"%s\", \"Address\": \"x\", \"Service\": {\"Service\": \"%s\"}}".formatted(node, service));
+        test.as(PermissionProbes.ALL)
+                .register("{\"Node\": \"%s\", \"Address\": \"x\", \"Service\": {\"Service\": \"%s\"}}"
+                        .formatted(node, service));
     }
 
     private String summary(String denial) {
@@ -140,9 +142,10 @@ class HealthSummaryAclTest {
                 """.formatted(id);
         TestServer.write(
                 test.server,
-                ServerRequest.of(TestRoutes.named("PUT /v1/catalog/register"))
-                        .withBody(instance.getBytes(StandardCharsets.UTF_8))
-                        .withToken(PermissionProbes.ALL));
+                ServerRequest.of(
+                                TestRoutes.named("PUT /v1/catalog/register"),
+                                new Credential.Token(PermissionProbes.ALL))
+                        .withBody(instance.getBytes(StandardCharsets.UTF_8)));
         String gossipedId = "%.200s".formatted(id.toLowerCase(Locale.ROOT));
         var metadata = Map.of(MembershipView.REJECTED_SERVICE_PREFIX + gossipedId, "no");
         test.members.put(node, "10.0.0.1", 0, MembershipView.State.ALIVE, "", metadata);
@@ -164,9 +167,11 @@ class HealthSummaryAclTest {
                 """.formatted(Instant.now().minusSeconds(600));
         TestServer.write(
                 test.server,
-                ServerRequest.of(TestRoutes.named("PUT /v1/kv/"), "registry-haproxy/node2/data")
-                        .withBody(report.getBytes(StandardCharsets.UTF_8))
-                        .withToken(PermissionProbes.ALL));
+                ServerRequest.of(
+                                TestRoutes.named("PUT /v1/kv/"),
+                                new Credential.Token(PermissionProbes.ALL),
+                                "registry-haproxy/node2/data")
+                        .withBody(report.getBytes(StandardCharsets.UTF_8)));
 
         String listed = "\"Nodes\":[\"node2\"]";
         assertThat(summary("")).contains(listed);

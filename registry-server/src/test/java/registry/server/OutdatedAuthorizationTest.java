@@ -16,9 +16,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
 import registry.common.acl.DefaultPolicy;
+import registry.rpc.Credential;
 import registry.rpc.RequestId;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.rpc.WriteContext;
 import registry.server.config.AclConfig;
 
@@ -126,14 +126,12 @@ class OutdatedAuthorizationTest {
         String json = body.replace('\'', '"').replace("{id}", "11111111-2222-3333-4444-555555555555");
         return TestServer.write(
                 test.server,
-                ServerRequest.of(TestRoutes.named(route), route.endsWith("/") ? query : "")
-                        .withBody(json.getBytes(UTF_8))
-                        .withToken(secret));
+                ServerRequest.of(
+                                TestRoutes.named(route), new Credential.Token(secret), route.endsWith("/") ? query : "")
+                        .withBody(json.getBytes(UTF_8)));
     }
 
     private String manage(String route, Object body, String field) {
-        return TokenContext.as("root", () -> test.write(route, "", body))
-                .path(field)
-                .asText();
+        return test.as("root").write(route, "", body).path(field).asText();
     }
 }

@@ -23,7 +23,6 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.api.KvWrite;
 import registry.common.acl.DefaultPolicy;
 import registry.rpc.ApiResponse;
-import registry.rpc.TokenContext;
 import registry.server.config.AclConfig;
 
 /** Tests reads with tokens whose permissions change concurrently. */
@@ -52,9 +51,9 @@ class PermissionChangeTest {
     }
 
     private void register(String service, int port) {
-        TokenContext.as("root", () -> test.register("""
+        test.as("root").register("""
                                 {"Node": "n-%s", "Address": "x", "Service": {"Service": "%s", "Port": %d}}
-                                """.formatted(service, service, port)));
+                                """.formatted(service, service, port));
     }
 
     private static String services(String... names) {
@@ -66,7 +65,7 @@ class PermissionChangeTest {
     }
 
     private JsonNode write(String route, String id, Object body) {
-        return TokenContext.as("root", () -> test.write(route, id, body));
+        return test.as("root").write(route, id, body);
     }
 
     /**
@@ -132,11 +131,11 @@ class PermissionChangeTest {
             String key = keys.get(random.nextInt(keys.size()));
             boolean hasChanged;
             if (random.nextInt(3) > 0) {
-                TokenContext.as("root", () -> test.put(key, "1"));
+                test.as("root").put(key, "1");
                 hasChanged = readable.contains(key) && expected.add(key);
             } else {
                 String tree = key.substring(0, 1 + random.nextInt(key.length()));
-                TokenContext.as("root", () -> test.kv(KvWrite.Verb.DELETE_TREE, tree, "", 0, 0));
+                test.as("root").kv(KvWrite.Verb.DELETE_TREE, tree, "", 0, 0);
                 hasChanged = expected.removeIf(each -> each.startsWith(tree));
             }
 
@@ -158,10 +157,11 @@ class PermissionChangeTest {
     void deletingHiddenKeyKeepsPrefixIndex() {
         policy("", "p", "key_prefix \"app/web/\" { policy = \"read\" }");
         String secret = "token=" + token("p")[1];
-        TokenContext.as("root", () -> test.put("app/web/a", "1") && test.put("app/db/a", "1"));
+        test.as("root").put("app/web/a", "1");
+        test.as("root").put("app/db/a", "1");
         long index = test.index("GET /v1/kv/", "app/", "keys", secret);
 
-        TokenContext.as("root", () -> test.kv(KvWrite.Verb.DELETE_TREE, "app/db/", "", 0, 0));
+        test.as("root").kv(KvWrite.Verb.DELETE_TREE, "app/db/", "", 0, 0);
 
         assertThat(test.index("GET /v1/kv/", "app/", "keys", secret)).isEqualTo(index);
     }

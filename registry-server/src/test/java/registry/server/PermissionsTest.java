@@ -29,9 +29,9 @@ import registry.common.acl.Authorizer;
 import registry.common.acl.CompiledPolicy;
 import registry.common.acl.DefaultPolicy;
 import registry.common.acl.Rule;
+import registry.rpc.Credential;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.server.acl.AclEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.health.UiEndpoint;
@@ -92,7 +92,10 @@ class PermissionsTest {
     }
 
     private static Case writes(String method, String name, String body, String... needs) {
-        return writes(ServerRequest.of(TestRoutes.named(method), name).withBody(body.getBytes(UTF_8)), needs);
+        return writes(
+                ServerRequest.of(TestRoutes.named(method), Credential.NONE, name)
+                        .withBody(body.getBytes(UTF_8)),
+                needs);
     }
 
     private static Case writes(ServerRequest request, String... needs) {
@@ -100,7 +103,7 @@ class PermissionsTest {
                 request.route().name(),
                 request.name() + request.params() + new String(request.body(), UTF_8),
                 List.of(needs),
-                test -> TestServer.write(test.server, request.withToken(TokenContext.secret())),
+                test -> TestServer.write(test.server, request.with(test.credential)),
                 "");
     }
 
@@ -198,11 +201,14 @@ class PermissionsTest {
         }
         all.add(writes(
                 ServerRequest.of(
-                        TestRoutes.named("DELETE /v1/operator/raft/peer"), "", Map.of("address", List.of("x"))),
+                        TestRoutes.named("DELETE /v1/operator/raft/peer"),
+                        Credential.NONE,
+                        "",
+                        Map.of("address", List.of("x"))),
                 OPERATE));
         Map<String, List<String>> x = Map.of("id", List.of("x"));
         for (String what : List.of("DELETE /v1/operator/raft/peer", "POST /v1/operator/raft/transfer-leader")) {
-            all.add(writes(ServerRequest.of(TestRoutes.named(what), "", x), OPERATE));
+            all.add(writes(ServerRequest.of(TestRoutes.named(what), Credential.NONE, "", x), OPERATE));
         }
         all.add(writes("Catalog.ForceLeave", "node1", "", OPERATE));
         all.add(writes("Catalog.Leave", "node1", "", NODE));
@@ -491,11 +497,12 @@ class PermissionsTest {
 
     private TestServer filledServer() {
         var test = new TestServer(directory, AclConfig.enabledWith(DefaultPolicy.DENY), PermissionsTest::resolve);
-        TokenContext.as(ALL, () -> fill(test) && addSecrets(test));
+        fill(test.as(ALL));
+        addSecrets(test.as(ALL));
         return test;
     }
 
-    private boolean addSecrets(TestServer test) {
+    private void addSecrets(TestServer test) {
         String service = "'Service':{'Service':'web'}";
         template = create(
                 test,
@@ -507,7 +514,6 @@ class PermissionsTest {
                 test,
                 "PUT /v1/acl/auth-method",
                 json("{'Name':'jwt','Type':'jwt','Config':{'JWKSURL':'http://u:url-password@127.0.0.1:1/'}}"));
-        return true;
     }
 
     /** Sends a write and returns the field {@code ID} of the response. */
@@ -533,7 +539,7 @@ class PermissionsTest {
     private static boolean isGranted(TestServer test, Case testCase, String rules) {
         String response;
         try {
-            response = TokenContext.as(rules, () -> testCase.send().apply(test));
+            response = testCase.send().apply(test.as(rules));
         } catch (ApiException e) {
             response = e.text();
         } catch (CompletionException e) {
@@ -542,7 +548,7 @@ class PermissionsTest {
         return !response.contains(DENIED) && response.contains(testCase.shows());
     }
 
-    private boolean fill(TestServer test) {
+    private void fill(TestServer test) {
         test.register("""
                 {"ID": "%s", "Node": "node1", "Address": "127.0.0.1", "NodeMeta": {"rack": "a"},
                  "Service": {"Service": "web"},
@@ -557,7 +563,6 @@ class PermissionsTest {
         test.put("app/b", "2");
         session = test.createSession(session());
         query = create(test, "POST /v1/query", json("{'Name':'find','Service':{'Service':'web'}}"));
-        return true;
     }
 
     private static Session session() {
@@ -568,20 +573,19 @@ class PermissionsTest {
     @Test
     void anonymousCallerLearnsNoNamesAndAppendsNothing() {
         try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
-            TokenContext.as(ALL, () -> fill(test));
+            fill(test.as(ALL));
             long before = lastIndex(test);
             String check = "{\"Node\":\"node1\",\"CheckID\":\"web-check\"}";
             for (Case testCase : List.of(
                     reads("GET /v1/query/", query, "", List.of()),
                     writes("DELETE /v1/query/", query, ""),
                     writes("PUT /v1/catalog/deregister", "", check))) {
-                assertThatThrownBy(
-                                () -> TokenContext.as("", () -> testCase.send().apply(test)))
+                assertThatThrownBy(() -> testCase.send().apply(test.as("")))
                         .hasMessageContaining(DENIED)
                         .hasMessageNotContainingAny("\"find\"", "\"web\"");
             }
             Case unknown = writes("PUT /v1/session/destroy/", ID, "");
-            assertThat(TokenContext.as("", () -> unknown.send().apply(test))).isEqualTo("true");
+            assertThat(unknown.send().apply(test.as(""))).isEqualTo("true");
             assertThat(lastIndex(test)).isEqualTo(before + 1);
         }
     }
@@ -607,15 +611,14 @@ class PermissionsTest {
                 "{\"Node\":\"node1\",\"ID\":\"" + ID + "\",\"Address\":\"127.0.0.1\"}",
                 "{\"Node\":\"absent\",\"ServiceID\":\"absent\"}");
         try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
-            TokenContext.as(ALL, () -> fill(test));
+            fill(test.as(ALL));
             var appended = new ArrayList<String>();
             long index = lastIndex(test);
             for (String method : test.server.handlers().names()) {
                 for (String name : List.of("", ID, session, query)) {
                     for (String body : bodies) {
-                        var _ = catchThrowable(() -> TokenContext.as(
-                                readOnly,
-                                () -> writes(method, name, body).send().apply(test)));
+                        var _ = catchThrowable(
+                                () -> writes(method, name, body).send().apply(test.as(readOnly)));
                     }
                 }
                 long next = lastIndex(test);
@@ -640,37 +643,29 @@ class PermissionsTest {
                     op.formatted("get-tree", "shared/s"),
                     op.formatted("get-tree", "shared/"))) {
                 Case testCase = writes(TxnEndpoint.APPLY.name(), "", txn.formatted(read));
-                TokenContext.as(ALL, () -> test.kv(KvWrite.Verb.DELETE, "shared/secret", "", 0, 0));
-                String withoutSecret =
-                        TokenContext.as(ownRules, () -> testCase.send().apply(test));
-                TokenContext.as(ALL, () -> test.put("shared/secret", "x".repeat(524_200)));
-                assertThat(TokenContext.as(ownRules, () -> testCase.send().apply(test)))
-                        .isEqualTo(withoutSecret);
-                assertThatThrownBy(
-                                () -> TokenContext.as(ALL, () -> testCase.send().apply(test)))
-                        .hasMessageContaining("at most 1 MiB");
+                test.as(ALL).kv(KvWrite.Verb.DELETE, "shared/secret", "", 0, 0);
+                String withoutSecret = testCase.send().apply(test.as(ownRules));
+                test.as(ALL).put("shared/secret", "x".repeat(524_200));
+                assertThat(testCase.send().apply(test.as(ownRules))).isEqualTo(withoutSecret);
+                assertThatThrownBy(() -> testCase.send().apply(test.as(ALL))).hasMessageContaining("at most 1 MiB");
             }
         }
     }
 
     private static long lastIndex(TestServer test) {
-        return TokenContext.as(ALL, () -> {
-            test.put("last", Long.toString(System.nanoTime()));
-            return test.index("GET /v1/kv/", "last");
-        });
+        test.as(ALL).put("last", Long.toString(System.nanoTime()));
+        return test.as(ALL).index("GET /v1/kv/", "last");
     }
 
     @Test
     void indexesAndErrorsDoNotRevealHiddenObjects() {
         try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
-            TokenContext.as(ALL, () -> {
-                test.put("app/a", "1");
-                test.register("""
+            test.as(ALL).put("app/a", "1");
+            test.as(ALL).register("""
                                 {"Node": "Hidden", "Address": "x",
                                  "Service": {"ID": "i1", "Service": "secret"}}
                                 """);
-                return test.put("other", "1");
-            });
+            test.as(ALL).put("other", "1");
             assertThat(test.get("GET /v1/kv/", "app/", "keys").index())
                     .isEqualTo(test.get("GET /v1/kv/", "none/", "keys").index());
             for (String method : List.of("GET /v1/health/service/", "GET /v1/catalog/service/")) {
@@ -686,9 +681,7 @@ class PermissionsTest {
                     writes(AgentNodeEndpoint.REGISTER.name(), "", take),
                     writes("PUT /v1/catalog/deregister", "", remove),
                     writes("PUT /v1/session/create", "", "{\"Node\":\"hidden\"}"))) {
-                assertThatThrownBy(() -> TokenContext.as(
-                                rule("service", "mine", "write"),
-                                () -> testCase.send().apply(test)))
+                assertThatThrownBy(() -> testCase.send().apply(test.as(rule("service", "mine", "write"))))
                         .as(testCase.method())
                         .hasMessageContaining(DENIED)
                         .hasMessageNotContainingAny("Hidden", "secret");
@@ -700,7 +693,7 @@ class PermissionsTest {
     void keyListPolicyRequiresListPermissionForPrefixQueries() {
         var config = new AclConfig(true, DefaultPolicy.DENY, "", false, true);
         try (var test = new TestServer(directory, config, PermissionsTest::resolve)) {
-            TokenContext.as(ALL, () -> test.put("app/a", "1"));
+            test.as(ALL).put("app/a", "1");
             List<String> needs = List.of("key:app/:list", READ_KEY);
             String tree = json("{'Ops':[{'KV':{'Verb':'get-tree','Key':'app/'}}]}");
             String withWrite = tree.replace("]", json(",{'KV':{'Verb':'set','Key':'x'}}]"));
@@ -734,8 +727,7 @@ class PermissionsTest {
             assertThat(test.put("app/a", "1")).isTrue();
             assertThat(test.text("GET /v1/kv/", "app/a")).contains("app/a");
             assertThat(AclDenials.all()).anyMatch(each -> each.name().equals("app/a"));
-            assertThat(TokenContext.<Boolean, ApiException>as("stale", () -> test.put("b", "1")))
-                    .isTrue();
+            assertThat(test.as("stale").put("b", "1")).isTrue();
             assertThat(AclDenials.all()).anyMatch(each -> each.accessorId().equals("unknown token"));
             fill(test);
             assertThat(writes("PUT /v1/session/destroy/", session, "").send().apply(test))

@@ -10,6 +10,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
 import registry.rpc.Consistency;
+import registry.rpc.Credential;
 import registry.rpc.IgnoredParams;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
@@ -28,7 +29,7 @@ class ServerRoutesTest {
 
     @Test
     void readingUndeclaredParameterFails() {
-        ServerRequest put = ServerRequest.of(KvEndpoint.PUT, "key");
+        ServerRequest put = ServerRequest.of(KvEndpoint.PUT, Credential.NONE, "key");
 
         assertThat(put.has("cas")).isFalse();
         assertThatThrownBy(() -> put.first("undeclared"))
@@ -38,25 +39,28 @@ class ServerRoutesTest {
 
     @Test
     void rejectsWriteWithParameterOfNewerAgent() throws InterruptedException {
-        var put = ServerRequest.of(KvEndpoint.PUT, "key", Map.of("newer", List.of("1")));
+        var put = ServerRequest.of(KvEndpoint.PUT, Credential.NONE, "key", Map.of("newer", List.of("1")));
 
         assertThatThrownBy(() -> test.server.call(put))
                 .isInstanceOf(ApiException.class)
                 .hasMessageContaining("does not support the parameter \"newer\"");
-        assertThat(test.server.call(ServerRequest.of(KvEndpoint.GET, "key")).found())
+        assertThat(test.server
+                        .call(ServerRequest.of(KvEndpoint.GET, Credential.NONE, "key"))
+                        .found())
                 .isFalse();
     }
 
     @Test
     void rejectsBodyOfQueryThatTakesNone() {
-        var get = ServerRequest.of(KvEndpoint.GET, "key").withBody("x".getBytes(UTF_8));
+        var get = ServerRequest.of(KvEndpoint.GET, Credential.NONE, "key").withBody("x".getBytes(UTF_8));
 
         assertThatThrownBy(() -> test.server.call(get)).hasMessageContaining("does not accept a request body");
     }
 
     @Test
     void followerRejectsLeaderQueryEvenIfStaleIsAllowed() throws InterruptedException {
-        var query = ServerRequest.of(OperatorEndpoint.RAFT_CONFIGURATION).with(Consistency.STALE);
+        var query = ServerRequest.of(OperatorEndpoint.RAFT_CONFIGURATION, Credential.NONE)
+                .with(Consistency.STALE);
         assertThat(test.server.call(query).found()).isTrue();
         assertThat(query.allowsStale()).isFalse();
 
@@ -72,7 +76,9 @@ class ServerRoutesTest {
         assertThatThrownBy(() -> test.server.call(putIgnoring("harmless,cas")))
                 .isInstanceOf(ApiException.class)
                 .hasMessageContaining("too old to support the parameter \"cas\" of PUT /v1/kv/");
-        assertThat(test.server.call(ServerRequest.of(KvEndpoint.GET, "key")).found())
+        assertThat(test.server
+                        .call(ServerRequest.of(KvEndpoint.GET, Credential.NONE, "key"))
+                        .found())
                 .isFalse();
     }
 
@@ -80,7 +86,9 @@ class ServerRoutesTest {
     void appliesWriteIfAgentIgnoredOnlyUnknownParameters() throws InterruptedException {
         test.server.call(putIgnoring("harmless,stale"));
 
-        assertThat(test.server.call(ServerRequest.of(KvEndpoint.GET, "key")).found())
+        assertThat(test.server
+                        .call(ServerRequest.of(KvEndpoint.GET, Credential.NONE, "key"))
+                        .found())
                 .isTrue();
     }
 
@@ -88,12 +96,12 @@ class ServerRoutesTest {
     void conflictingFlagsErrorOmitsIgnoredParameters() {
         var params = Map.of("cas", List.of("1"), "acquire", List.of("s"), IgnoredParams.PARAM, List.of("x"));
 
-        assertThatThrownBy(() -> test.server.call(ServerRequest.of(KvEndpoint.PUT, "key", params)))
+        assertThatThrownBy(() -> test.server.call(ServerRequest.of(KvEndpoint.PUT, Credential.NONE, "key", params)))
                 .hasMessageEndingWith("Conflicting flags: acquire=s&cas=1");
     }
 
     private static ServerRequest putIgnoring(String names) {
-        return ServerRequest.of(KvEndpoint.PUT, "key", Map.of(IgnoredParams.PARAM, List.of(names)));
+        return ServerRequest.of(KvEndpoint.PUT, Credential.NONE, "key", Map.of(IgnoredParams.PARAM, List.of(names)));
     }
 
     @Test

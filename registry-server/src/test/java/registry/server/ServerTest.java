@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Test;
 import registry.api.ApiException;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.kv.KvEndpoint;
@@ -46,8 +47,9 @@ class ServerTest {
         assertThatThrownBy(() -> test.put("a", "2"))
                 .isInstanceOf(ApiException.class)
                 .hasMessage("No cluster leader");
-        ApiResponse stale = TestServer.get(test.callAsync(
-                ServerRequest.of(KvEndpoint.GET, "a", request.params()).with(Consistency.STALE)));
+        ApiResponse stale =
+                TestServer.get(test.callAsync(ServerRequest.of(KvEndpoint.GET, Credential.NONE, "a", request.params())
+                        .with(Consistency.STALE)));
         assertThat(stale.found()).isTrue();
         assertThat(stale.queryMeta().leader()).isFalse();
     }
@@ -55,7 +57,7 @@ class ServerTest {
     @Test
     void rejectsStaleReadsBeforeReceivingAnyState() {
         test.consensus.depose();
-        var stale = ServerRequest.of(CatalogEndpoint.NODES).with(Consistency.STALE);
+        var stale = ServerRequest.of(CatalogEndpoint.NODES, Credential.NONE).with(Consistency.STALE);
         assertThatThrownBy(() -> TestServer.get(test.callAsync(stale))).hasRootCauseMessage("No cluster leader");
         // Simulate a new server that knows its leader but has not received any state yet.
         test.consensus.follow("another");
@@ -78,7 +80,7 @@ class ServerTest {
     @Test
     void consistentReadRequiresConfirmedLeadership() {
         test.put("a", "1");
-        var consistent = ServerRequest.of(KvEndpoint.GET, "a").with(Consistency.CONSISTENT);
+        var consistent = ServerRequest.of(KvEndpoint.GET, Credential.NONE, "a").with(Consistency.CONSISTENT);
         assertThat(TestServer.get(test.callAsync(consistent)).index()).isEqualTo(1);
         test.consensus.depose();
         assertThatThrownBy(() -> TestServer.get(test.callAsync(consistent))).hasRootCauseMessage("No cluster leader");
@@ -88,7 +90,7 @@ class ServerTest {
     @Test
     void leaderThatHasJustBeenCutOffServesNoConsistentRead() {
         test.put("a", "1");
-        var ordinary = ServerRequest.of(KvEndpoint.GET, "a");
+        var ordinary = ServerRequest.of(KvEndpoint.GET, Credential.NONE, "a");
         var consistent = ordinary.with(Consistency.CONSISTENT);
 
         test.consensus.loseQuorum();

@@ -28,6 +28,7 @@ import registry.api.Session;
 import registry.api.json.Json;
 import registry.common.identity.MembershipView;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.RouteFlag;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
@@ -121,10 +122,13 @@ public final class TestServer implements AutoCloseable {
 
     public static final Duration RECONNECT_TIMEOUT = Duration.ofHours(8);
 
-    public final FakeMembers members = new FakeMembers();
-    public final AtomicLong nanos = new AtomicLong();
+    public final FakeMembers members;
+    public final AtomicLong nanos;
     public final LocalConsensus consensus;
     public final Server server;
+
+    /** The credential of the requests that this instance builds. */
+    public final Credential credential;
 
     public TestServer() {
         this(Path.of("unused"));
@@ -144,6 +148,9 @@ public final class TestServer implements AutoCloseable {
      * @param tokens the token resolver, or null to use the server's default
      */
     TestServer(Path dataDir, AclConfig acl, @Nullable TokenResolver tokens) {
+        members = new FakeMembers();
+        nanos = new AtomicLong();
+        credential = Credential.NONE;
         var config = ServerConfig.of(dataDir, builder -> {
             builder.nodeName = "n1";
             builder.options = ServerConfig.Options.of(options -> {
@@ -164,6 +171,19 @@ public final class TestServer implements AutoCloseable {
                 ? new Server(config, factory, members, clock, halt)
                 : new Server(config, tokens, factory, members, clock, halt);
         consensus = created[0];
+    }
+
+    private TestServer(TestServer original, Credential credential) {
+        members = original.members;
+        nanos = original.nanos;
+        consensus = original.consensus;
+        server = original.server;
+        this.credential = credential;
+    }
+
+    /** Returns a view of the same server that puts the given token into the requests that it builds itself. */
+    public TestServer as(String secret) {
+        return new TestServer(this, new Credential.Token(secret));
     }
 
     /** A read that runs on its own thread. */
@@ -217,8 +237,8 @@ public final class TestServer implements AutoCloseable {
     }
 
     private boolean write(String method, String json) {
-        return Boolean.parseBoolean(
-                write(server, ServerRequest.of(TestRoutes.named(method)).withBody(json.getBytes(UTF_8))));
+        return Boolean.parseBoolean(write(
+                server, ServerRequest.of(TestRoutes.named(method), credential).withBody(json.getBytes(UTF_8))));
     }
 
     public boolean put(String key, String value) {
@@ -230,10 +250,10 @@ public final class TestServer implements AutoCloseable {
     }
 
     public boolean kv(KvWrite write) {
-        return Boolean.parseBoolean(write(server, request(write)));
+        return Boolean.parseBoolean(write(server, request(write).with(credential)));
     }
 
-    /** Returns the request that a client sends for a KV write. */
+    /** Returns the request that a client without a token sends for a KV write. */
     public static ServerRequest request(KvWrite write) {
         String index = Long.toUnsignedString(write.index());
         String session = String.valueOf(write.session());
@@ -249,7 +269,7 @@ public final class TestServer implements AutoCloseable {
             params.put("flags", List.of(Long.toUnsignedString(write.flags())));
         }
         String method = write.verb().name().startsWith("DELETE") ? "DELETE" : "PUT";
-        return ServerRequest.of(TestRoutes.named(method + " /v1/kv/"), write.key(), params)
+        return ServerRequest.of(TestRoutes.named(method + " /v1/kv/"), Credential.NONE, write.key(), params)
                 .withBody(write.value() == null ? new byte[0] : write.value());
     }
 
@@ -264,7 +284,7 @@ public final class TestServer implements AutoCloseable {
      * @param verb {@code destroy} or {@code renew}
      */
     public String session(String verb, String id) {
-        return write(server, ServerRequest.of(TestRoutes.named("PUT /v1/session/" + verb + "/"), id));
+        return write(server, ServerRequest.of(TestRoutes.named("PUT /v1/session/" + verb + "/"), credential, id));
     }
 
     /** Sends a write and returns the response body as text. */
@@ -283,7 +303,8 @@ public final class TestServer implements AutoCloseable {
      * @param body the object to send as JSON
      */
     public JsonNode write(String route, String name, Object body) {
-        ServerRequest request = ServerRequest.of(TestRoutes.named(route), name).withBody(Json.write(body));
+        ServerRequest request =
+                ServerRequest.of(TestRoutes.named(route), credential, name).withBody(Json.write(body));
         return Json.tree(write(server, request).getBytes(UTF_8));
     }
 
@@ -308,18 +329,25 @@ public final class TestServer implements AutoCloseable {
         List<String> token = parsed.remove("token");
         RpcRoute route = TestRoutes.named(method);
         ServerRequest request = route.has(RouteFlag.QUERY_BODY)
-                ? ServerRequest.of(route, "", parsed).withBody(name.getBytes(UTF_8))
-                : ServerRequest.of(route, name, parsed);
+                ? ServerRequest.of(route, Credential.NONE, "", parsed).withBody(name.getBytes(UTF_8))
+                : ServerRequest.of(route, Credential.NONE, name, parsed);
         request = request.waiting(minIndex, maxWait);
         return token == null ? request : request.withToken(token.getFirst());
     }
 
     public Pending startBlockingQuery(String method, String name, long minIndex, String... params) {
-        return callAsync(query(method, name, minIndex, Duration.ofMinutes(5), params));
+        return start(method, name, minIndex, Duration.ofMinutes(5), params);
+    }
+
+    /** Starts a query with this instance's credential, unless the parameters name a token. */
+    private Pending start(String method, String name, long minIndex, Duration maxWait, String... params) {
+        ServerRequest query = query(method, name, minIndex, maxWait, params);
+        boolean namesToken = Arrays.stream(params).anyMatch(param -> param.startsWith("token="));
+        return callAsync(namesToken ? query : query.with(credential));
     }
 
     public ApiResponse get(String method, String name, String... params) {
-        return get(callAsync(query(method, name, 0, Duration.ZERO, params)));
+        return get(start(method, name, 0, Duration.ZERO, params));
     }
 
     public static ApiResponse get(Pending pending) {

@@ -23,7 +23,6 @@ import registry.common.acl.DefaultPolicy;
 import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
@@ -55,12 +54,15 @@ class UnrelatedWritesTest {
     @AutoClose
     private TestServer test;
 
+    private TestServer root;
+
     @BeforeEach
     void start() {
         test = new TestServer(dataDir, AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement("root"));
+        root = test.as("root");
         await().ignoreExceptions()
                 .until(() -> test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
-        asRoot(this::writeAppData);
+        writeAppData();
         appPolicy = write("PUT /v1/acl/policy", "", Map.of("Name", "app", "Rules", APP_RULES))
                 .path("ID")
                 .asText();
@@ -90,7 +92,7 @@ class UnrelatedWritesTest {
             indexes(withSharedIndex).forEach((query, index) -> open.put(query, watch(query, index)));
 
             for (int i = 0; i < 10; i++) {
-                asRoot(this::writeAsNeighbor);
+                writeAsNeighbor();
                 assertThat(indexes(withOwnIndex)).as(description).isEqualTo(indexes);
             }
             ApiResponse key = test.get("GET /v1/kv/", "app/leader", "token=" + appToken);
@@ -101,11 +103,11 @@ class UnrelatedWritesTest {
             // A query that has ended too early has an index from before this change.
             long lastUnrelatedIndex = test.consensus.index();
             version++;
-            asRoot(() -> {
-                writeAppData();
-                test.put("app/next", "");
-                test.kv(Verb.DELETE, "app/next", "", 0, 0);
-            });
+
+            writeAppData();
+            root.put("app/next", "");
+            root.kv(Verb.DELETE, "app/next", "", 0, 0);
+
             open.forEach((query, pending) -> assertThat(TestServer.get(pending).index())
                     .as("%s: %s", description, query)
                     .isGreaterThan(lastUnrelatedIndex));
@@ -115,7 +117,7 @@ class UnrelatedWritesTest {
     }
 
     private void writeAppData() {
-        test.put("app/leader", "v" + version);
+        root.put("app/leader", "v" + version);
         register("n1", "web", version);
     }
 
@@ -126,11 +128,11 @@ class UnrelatedWritesTest {
             case 0 -> create("token", "AccessorID", linkingAppPolicy());
             case 1 -> create("policy", "ID", Map.of("Name", uniqueName(), "Rules", APP_RULES));
             case 2 -> create("role", "ID", Map.of("Name", uniqueName()));
-            case 3 -> test.put(key, uniqueName());
-            case 4 -> test.kv(Verb.DELETE, key, "", 0, 0);
-            case 5 -> test.kv(Verb.DELETE_TREE, "jobs/", "", 0, 0);
+            case 3 -> root.put(key, uniqueName());
+            case 4 -> root.kv(Verb.DELETE, key, "", 0, 0);
+            case 5 -> root.kv(Verb.DELETE_TREE, "jobs/", "", 0, 0);
             case 6 -> register("n" + random.nextInt(3), name, random.nextInt(100));
-            case 7 -> test.deregister("{\"Node\":\"n1\",\"ServiceID\":\"%s\"}".formatted(name));
+            case 7 -> root.deregister("{\"Node\":\"n1\",\"ServiceID\":\"%s\"}".formatted(name));
             case 8 -> lock(key);
             case 9 -> expireTombstones();
             case 10 -> writeWithoutChange();
@@ -143,8 +145,8 @@ class UnrelatedWritesTest {
 
     private void writeWithoutChange() {
         writeAppData();
-        test.kv(Verb.CAS, "app/leader", "stale", 0, 1);
-        test.kv(Verb.DELETE, "app/absent", "", 0, 0);
+        root.kv(Verb.CAS, "app/leader", "stale", 0, 1);
+        root.kv(Verb.DELETE, "app/absent", "", 0, 0);
         write("PUT /v1/acl/policy/", appPolicy, Map.of("Name", "app", "Rules", APP_RULES));
     }
 
@@ -156,12 +158,12 @@ class UnrelatedWritesTest {
     private void lock(String key) {
         var session = Map.of("Node", "n1", "NodeChecks", List.of(), "Behavior", "delete");
         String id = write("PUT /v1/session/create", "", session).path("ID").asText();
-        test.kv(new KvWrite(Verb.LOCK, key, "held".getBytes(UTF_8), 0, 0, id));
-        deletions.add(() -> test.session("destroy", id));
+        root.kv(new KvWrite(Verb.LOCK, key, "held".getBytes(UTF_8), 0, 0, id));
+        deletions.add(() -> root.session("destroy", id));
     }
 
     private void register(String node, String service, int port) {
-        test.register("""
+        root.register("""
                 {"Node": "%1$s", "Address": "10.0.0.1", "Service": {"Service": "%2$s", "Port": %3$d},
                  "Check": {"CheckID": "%2$s", "ServiceID": "%2$s", "Status": "passing", "Output": "%3$d"}}
                 """.formatted(node, service, port));
@@ -195,13 +197,6 @@ class UnrelatedWritesTest {
     }
 
     private JsonNode write(String route, String id, Object body) {
-        return TokenContext.as("root", () -> test.write(route, id, body));
-    }
-
-    private static void asRoot(Runnable writes) {
-        TokenContext.as("root", () -> {
-            writes.run();
-            return true;
-        });
+        return root.write(route, id, body);
     }
 }

@@ -32,6 +32,7 @@ import registry.common.os.PrivateFiles;
 import registry.consul.ConsulAgentStateReader;
 import registry.consul.ConsulState;
 import registry.consul.SnapshotMeta;
+import registry.rpc.Credential;
 import registry.server.Server;
 import registry.server.snapshot.RestoreUploader;
 
@@ -227,7 +228,7 @@ public final class ConsulMigration {
                     e);
         }
         try (InputStream in = Files.newInputStream(archive)) {
-            new RestoreUploader(server.privilegedClient()).run(in);
+            new RestoreUploader(server, Credential.ServerAuthority.INSTANCE).run(in);
         } finally {
             Files.deleteIfExists(archive);
         }

@@ -23,6 +23,7 @@ import registry.common.encryption.Keyring;
 import registry.common.limit.LogRateLimiter;
 import registry.common.os.DurableFiles;
 import registry.rpc.Consistency;
+import registry.rpc.Credential;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.rpc.transport.Transport;
@@ -189,8 +190,9 @@ public final class DatabaseRecovery {
 
     /** Blocks until a linearizable read succeeds, which requires a leader with a quorum. */
     private void awaitLeader(ServerClient servers) throws InterruptedException {
+        String node = config.node().name();
         var request =
-                ServerRequest.of(CatalogEndpoint.NODE, config.node().name()).with(Consistency.CONSISTENT);
+                ServerRequest.of(CatalogEndpoint.NODE, Credential.NONE, node).with(Consistency.CONSISTENT);
         while (true) {
             try {
                 servers.call(request);

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -52,12 +53,17 @@ final class DnsQueryHandler {
      *     {@link WouldBlockException} instead.
      */
     DnsQueryHandler(
-            AgentConfig config, ServerClient serverClient, Metrics metrics, AgentCache responses, boolean mayBlock) {
+            AgentConfig config,
+            ServerClient serverClient,
+            Supplier<String> token,
+            Metrics metrics,
+            AgentCache responses,
+            boolean mayBlock) {
         this.config = config.dns();
         this.mayBlock = mayBlock;
         domainQueries = metrics.sample("dns.domain_query");
         ptrQueries = metrics.sample("dns.ptr_query");
-        catalog = new DnsCatalogCache(serverClient, config, responses, mayBlock);
+        catalog = new DnsCatalogCache(serverClient, token, config, responses, mayBlock);
         recursors = new Recursors(
                 this.config.recursion().servers(),
                 this.config.recursion().randomOrder(),

@@ -36,7 +36,6 @@ import registry.common.os.ListenException;
 import registry.common.task.Cancellation;
 import registry.common.task.Clock;
 import registry.rpc.ServerClient;
-import registry.rpc.TokenContext;
 
 /**
  * The DNS server, which listens for UDP and TCP on the configured addresses. One thread per address receives UDP
@@ -93,7 +92,7 @@ public final class DnsServer implements AutoCloseable {
     /**
      * Creates the server without starting it.
      *
-     * @param token supplies the ACL token for each query, or an empty string for the anonymous token
+     * @param token supplies the ACL token for each catalog read, or an empty string for the anonymous token
      */
     public DnsServer(AgentConfig config, ServerClient serverClient, Supplier<String> token, Metrics metrics) {
         this.token = token;
@@ -106,8 +105,8 @@ public final class DnsServer implements AutoCloseable {
     private void createHandlers(AgentConfig current) {
         // With a shared cache, a hit does not compete with the queries that wait for a server.
         var responses = new AgentCache(Clock.SYSTEM);
-        blockingHandler = new DnsQueryHandler(current, serverClient, metrics, responses, true);
-        nonBlockingHandler = new DnsQueryHandler(current, serverClient, metrics, responses, false);
+        blockingHandler = new DnsQueryHandler(current, serverClient, token, metrics, responses, true);
+        nonBlockingHandler = new DnsQueryHandler(current, serverClient, token, metrics, responses, false);
     }
 
     /** Applies {@code dns_config} and the recursors to new queries. */
@@ -175,7 +174,7 @@ public final class DnsServer implements AutoCloseable {
         var dnsClient = new DnsPeer(question.client().getAddress(), question.local());
         byte[] answer;
         try {
-            answer = TokenContext.as(token.get(), () -> handler.answer(question.packet(), false, dnsClient));
+            answer = handler.answer(question.packet(), false, dnsClient);
         } catch (WouldBlockException e) {
             // A UDP source address can be forged, so the shares are by kind of query instead. An
             // unresponsive recursor then cannot block catalog queries.
@@ -237,7 +236,7 @@ public final class DnsServer implements AutoCloseable {
                 connections.charge(socket.getInetAddress(), connection, queryBytes);
                 var packet = new byte[length];
                 in.readFully(packet);
-                byte[] answer = TokenContext.as(token.get(), () -> answer(packet, dnsClient));
+                byte[] answer = answer(packet, dnsClient);
                 if (answer == null) {
                     return;
                 }

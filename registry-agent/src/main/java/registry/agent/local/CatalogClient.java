@@ -22,16 +22,17 @@ import registry.common.limit.DecodingMemory;
 import registry.common.limit.MemoryBudget;
 import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.members.AgentNodeEndpoint;
 
 /**
  * The requests of anti-entropy. No method blocks, and canceling a future aborts its request.
  *
+ * @param servers adds the node's token to a request that has none
  * @param node supplies this node
  */
 record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
@@ -107,7 +108,8 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
      */
     private String readNodeId() throws InterruptedException {
         var withoutServices = Map.of("filter", List.of("ID == \"\""));
-        var query = ServerRequest.of(CatalogEndpoint.NODE_SERVICES, node.get().node(), withoutServices);
+        var query = ServerRequest.of(
+                CatalogEndpoint.NODE_SERVICES, Credential.NONE, node.get().node(), withoutServices);
         return Json.tree(servers.call(query).body()).path("Node").path("ID").asText();
     }
 
@@ -136,7 +138,7 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
     }
 
     private ServerRequest query(RpcRoute route) {
-        return ServerRequest.of(route, node.get().node());
+        return ServerRequest.of(route, Credential.NONE, node.get().node());
     }
 
     CompletableFuture<ApiResponse> send(CatalogWrite write) {
@@ -152,13 +154,14 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
                 .map(check -> check.with(c -> c.serviceTags = List.of()))
                 .toList();
         var registration = CatalogRegistration.on(write.node(), write.service(), checks, !write.updatesNode());
-        return TokenContext.as(write.token(), () -> servers.write(AgentNodeEndpoint.REGISTER, registration));
+        return servers.write(AgentNodeEndpoint.REGISTER, new Credential.Token(write.token()), registration);
     }
 
     private ApiResponse deregister(CatalogWrite.Deregister write) {
         Node self = node.get();
         ApiResponse response = servers.write(
                 CatalogEndpoint.DEREGISTER,
+                Credential.NONE,
                 new CatalogDeregistration(self.datacenter(), self.node(), write.serviceId(), write.checkId()));
         log.info("deregistered from catalog: service=\"{}\" check=\"{}\"", write.serviceId(), write.checkId());
         return response;

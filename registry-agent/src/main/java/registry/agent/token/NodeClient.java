@@ -10,6 +10,7 @@ import registry.common.acl.Permission;
 import registry.common.acl.ResolvedToken;
 import registry.common.acl.Resource;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.acl.AclEndpoint;
@@ -60,8 +61,7 @@ public record NodeClient(ServerClient serverClient, AgentTokens tokens, String n
 
     private boolean grants(String secret, List<Permission> required) throws InterruptedException {
         try {
-            ApiResponse token =
-                    serverClient.call(ServerRequest.of(AclEndpoint.GRANT).withToken(secret));
+            ApiResponse token = serverClient.call(ServerRequest.of(AclEndpoint.GRANT, new Credential.Token(secret)));
             CompiledPolicy rules = Json.read(token.body(), ResolvedToken.class).rules();
             return required.stream().allMatch(rules::grants);
         } catch (ApiException e) {

@@ -13,12 +13,12 @@ import registry.agent.rpc.AgentCache;
 import registry.api.ApiException;
 import registry.common.task.Clock;
 import registry.rpc.ServerClient;
-import registry.rpc.TokenContext;
 
 /** Tests {@code dns_config.use_cache} against a server that becomes unreachable. */
 class DnsCatalogCacheTest {
     private volatile StubCatalog catalog;
     private volatile boolean isReachable = true;
+    private volatile String token = "";
 
     private final ServerClient servers = request -> {
         if (!isReachable) {
@@ -40,8 +40,8 @@ class DnsCatalogCacheTest {
 
         assertThat(lookUp(cache, "db")).hasSize(1);
         assertThatThrownBy(() -> lookUp(cache, "unknown")).isInstanceOf(ApiException.class);
-        assertThatThrownBy(() -> TokenContext.as("other", () -> lookUp(cache, "db")))
-                .isInstanceOf(ApiException.class);
+        token = "other";
+        assertThatThrownBy(() -> lookUp(cache, "db")).isInstanceOf(ApiException.class);
     }
 
     @ParameterizedTest
@@ -62,7 +62,7 @@ class DnsCatalogCacheTest {
 
     private DnsCatalogCache warmCache(boolean isServer, String settings) {
         var config = DnsQueryHandlerTest.config("dns_config { " + settings + " }", isServer);
-        var cache = new DnsCatalogCache(servers, config, new AgentCache(Clock.SYSTEM), true);
+        var cache = new DnsCatalogCache(servers, () -> token, config, new AgentCache(Clock.SYSTEM), true);
         register("passing");
         assertThat(lookUp(cache, "db")).hasSize(1);
         return cache;

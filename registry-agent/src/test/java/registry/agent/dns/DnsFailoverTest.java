@@ -124,6 +124,7 @@ class DnsFailoverTest {
         return new DnsQueryHandler(
                 DnsQueryHandlerTest.config(settings),
                 new DatacenterFailoverClient(servers),
+                () -> "",
                 DnsQueryHandlerTest.metrics(),
                 new AgentCache(Clock.SYSTEM),
                 true);

@@ -21,6 +21,7 @@ public final class DnsQueryFuzzer {
         return new DnsQueryHandler(
                 DnsQueryHandlerTest.config(settings),
                 new StubCatalog().node("a", "10.0.0.1", Map.of()).service("a", "web", "", 80, "passing"),
+                () -> "",
                 DnsQueryHandlerTest.metrics(),
                 new AgentCache(Clock.SYSTEM),
                 /* mayBlock= */ true);

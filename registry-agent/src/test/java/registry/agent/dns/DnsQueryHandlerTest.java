@@ -59,7 +59,7 @@ class DnsQueryHandlerTest {
     }
 
     private DnsQueryHandler handler(String settings) {
-        return new DnsQueryHandler(config(settings), catalog, metrics, new AgentCache(Clock.SYSTEM), true);
+        return new DnsQueryHandler(config(settings), catalog, () -> "", metrics, new AgentCache(Clock.SYSTEM), true);
     }
 
     static AgentConfig config(String settings) {
@@ -765,7 +765,12 @@ class DnsQueryHandlerTest {
             }
         };
         return new DnsQueryHandler(
-                config(""), new DatacenterFailoverClient(servers), metrics, new AgentCache(Clock.SYSTEM), true);
+                config(""),
+                new DatacenterFailoverClient(servers),
+                () -> "",
+                metrics,
+                new AgentCache(Clock.SYSTEM),
+                true);
     }
 
     @ParameterizedTest

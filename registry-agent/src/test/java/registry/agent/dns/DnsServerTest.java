@@ -50,7 +50,6 @@ import registry.common.util.ByteArrays;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.server.acl.AclEndpoint;
 
 /** Tests of the DNS server over real sockets. */
@@ -443,7 +442,8 @@ class DnsServerTest {
     @Test
     void interruptEndsWaitForAnotherReverseLookup() throws Exception {
         var silent = new SilentServers();
-        var cache = new DnsCatalogCache(silent, DnsQueryHandlerTest.config("{}"), new AgentCache(Clock.SYSTEM), true);
+        var cache = new DnsCatalogCache(
+                silent, () -> token, DnsQueryHandlerTest.config("{}"), new AgentCache(Clock.SYSTEM), true);
         Thread first = Thread.startVirtualThread(new FutureTask<>(cache::serviceAddresses));
         silent.awaitCall();
         var second = new FutureTask<>(cache::serviceAddresses);
@@ -472,11 +472,13 @@ class DnsServerTest {
                         .call(request);
             }
         };
-        var cache = new DnsCatalogCache(servers, DnsQueryHandlerTest.config("{}"), new AgentCache(Clock.SYSTEM), true);
+        var cache = new DnsCatalogCache(
+                servers, () -> token, DnsQueryHandlerTest.config("{}"), new AgentCache(Clock.SYSTEM), true);
         List<String> tokens = List.of("old", "old", "new");
         var lookups = new ArrayList<Future<Map<String, String>>>();
         for (String secret : tokens) {
-            var lookup = new FutureTask<Map<String, String>>(() -> TokenContext.as(secret, cache::serviceAddresses));
+            token = secret;
+            var lookup = new FutureTask<>(cache::serviceAddresses);
             lookups.add(lookup);
             Thread thread = Thread.ofPlatform().daemon().start(lookup);
             await().until(() -> thread.getState() == Thread.State.WAITING);

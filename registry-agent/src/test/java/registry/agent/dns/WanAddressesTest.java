@@ -71,6 +71,7 @@ class WanAddressesTest {
         var handler = new DnsQueryHandler(
                 DnsQueryHandlerTest.config("{\"translate_wan_addrs\": " + translates + "}"),
                 translates ? new WanAddressTranslator(catalog, "dc1") : catalog,
+                () -> "",
                 DnsQueryHandlerTest.metrics(),
                 new AgentCache(Clock.SYSTEM),
                 true);

@@ -15,6 +15,7 @@ import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -43,7 +44,7 @@ public final class FakeServers implements ServerClient {
     private long index = 1;
 
     @Override
-    public synchronized ApiResponse write(RpcRoute route, Object request) {
+    public synchronized ApiResponse write(RpcRoute route, Credential credential, Object request) {
         if (!up) {
             throw ApiException.noLeader();
         }
@@ -250,11 +251,12 @@ public final class FakeServers implements ServerClient {
     public void registerExternally(String node, NodeService service, HealthCheck... checks) {
         write(
                 AgentNodeEndpoint.REGISTER,
+                Credential.NONE,
                 new CatalogRegistration("dc1", "", node, "10.0.0.9", null, null, null, service, List.of(checks), true));
     }
 
     void deregisterExternally(String node, String serviceId, String checkId) {
-        write(CatalogEndpoint.DEREGISTER, new CatalogDeregistration("dc1", node, serviceId, checkId));
+        write(CatalogEndpoint.DEREGISTER, Credential.NONE, new CatalogDeregistration("dc1", node, serviceId, checkId));
     }
 
     @Override

@@ -25,6 +25,7 @@ import registry.api.HealthCheck;
 import registry.api.Weights;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
+import registry.rpc.Credential;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -143,7 +144,7 @@ class NodeWriteTokenTest {
 
     private JsonNode read(RpcRoute route, String token) throws InterruptedException {
         return Json.tree(single.server
-                .call(ServerRequest.of(route, "n1").withToken(token))
+                .call(ServerRequest.of(route, new Credential.Token(token), "n1"))
                 .body());
     }
 }

@@ -33,6 +33,7 @@ import registry.api.HealthCheck;
 import registry.api.NodeService;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
+import registry.rpc.Credential;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -217,7 +218,7 @@ class OtherNodeIdTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void syncsWithoutNodeWriteIfTheIdIsEmptyOrItsOwn(boolean isEmpty) throws Exception {
-        operator.write(CatalogEndpoint.DEREGISTER, Map.of("Node", "n1"));
+        operator.write(CatalogEndpoint.DEREGISTER, Credential.NONE, Map.of("Node", "n1"));
         registerOriginal(isEmpty ? "" : LocalFixture.node().id());
         String rules = "node \"n1\" { policy = \"read\" } service \"db\" { policy = \"write\" }";
         agentToken = single.createToken(ROOT, "agent", rules);
@@ -262,7 +263,9 @@ class OtherNodeIdTest {
 
     private void register(String nodeId, String field, Object value) {
         operator.write(
-                CatalogEndpoint.REGISTER, Map.of("ID", nodeId, "Node", "n1", "Address", "10.0.0.9", field, value));
+                CatalogEndpoint.REGISTER,
+                Credential.NONE,
+                Map.of("ID", nodeId, "Node", "n1", "Address", "10.0.0.9", field, value));
     }
 
     private SnapshotArchive.Saved save() throws Exception {
@@ -274,7 +277,7 @@ class OtherNodeIdTest {
     private void restore(SnapshotArchive.Saved saved) throws IOException {
         var archive = new ByteArrayOutputStream();
         SnapshotArchive.write(saved.info(), saved.state(), Fsm.TABLES, archive);
-        new RestoreUploader(operator).run(new ByteArrayInputStream(archive.toByteArray()));
+        new RestoreUploader(operator, Credential.NONE).run(new ByteArrayInputStream(archive.toByteArray()));
     }
 
     private List<String> checkIds() throws InterruptedException {
@@ -286,6 +289,7 @@ class OtherNodeIdTest {
     }
 
     private JsonNode read(RpcRoute route) throws InterruptedException {
-        return Json.tree(operator.call(ServerRequest.of(route, "n1")).body());
+        return Json.tree(
+                operator.call(ServerRequest.of(route, Credential.NONE, "n1")).body());
     }
 }

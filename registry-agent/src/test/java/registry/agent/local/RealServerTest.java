@@ -28,6 +28,7 @@ import registry.api.CatalogDeregistration;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -106,7 +107,7 @@ class RealServerTest {
         // Deregistering a check directly in the catalog triggers a full sync. The sync must restore
         // that check with one write and leave the other entries alone.
         for (int times = 1; times <= 2; times++) {
-            server.write(CatalogEndpoint.DEREGISTER, new CatalogDeregistration("dc1", "n1", "", "t"));
+            server.write(CatalogEndpoint.DEREGISTER, Credential.NONE, new CatalogDeregistration("dc1", "n1", "", "t"));
             awaitWakeUp().until(() -> status("t").equals("passing"));
             assertThat(calls).hasValue(before + times);
         }
@@ -126,6 +127,6 @@ class RealServerTest {
     }
 
     private ApiResponse query(RpcRoute route) throws InterruptedException {
-        return server.call(ServerRequest.of(route, "n1"));
+        return server.call(ServerRequest.of(route, Credential.NONE, "n1"));
     }
 }

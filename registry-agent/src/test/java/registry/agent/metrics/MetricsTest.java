@@ -33,6 +33,7 @@ import registry.api.ApiException;
 import registry.common.net.HostPort;
 import registry.common.task.VirtualClock;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.catalog.CatalogEndpoint;
@@ -42,7 +43,7 @@ import registry.server.session.SessionEndpoint;
 
 /** Tests the collection of metrics and their Consul, Prometheus and statsd formats. */
 class MetricsTest {
-    private static final ServerRequest DESTROY = ServerRequest.of(SessionEndpoint.DESTROY, "id");
+    private static final ServerRequest DESTROY = ServerRequest.of(SessionEndpoint.DESTROY, Credential.NONE, "id");
 
     /** The simulated time. It starts at 2026-11-22 12:00:40 UTC to match the recorded Consul responses. */
     private final VirtualClock clock = new VirtualClock();
@@ -252,8 +253,8 @@ class MetricsTest {
     @Test
     void serverRecordsOnlyRequestsThatItExecutes(@TempDir Path directory) throws Exception {
         Metrics metrics = metrics(new Telemetry(Duration.ofSeconds(60), "", "consul", true, MetricsTargets.NONE));
-        ServerRequest write = ServerRequest.of(KvEndpoint.PUT, "k");
-        ServerRequest read = ServerRequest.of(KvEndpoint.GET, "k");
+        ServerRequest write = ServerRequest.of(KvEndpoint.PUT, Credential.NONE, "k");
+        ServerRequest read = ServerRequest.of(KvEndpoint.GET, Credential.NONE, "k");
         MeteredServer metered;
         try (var single = new SingleServer(directory, UUID.randomUUID().toString(), AclConfig.OFF)) {
             await().until(single.server.consensus()::isReadyLeader);
@@ -264,7 +265,7 @@ class MetricsTest {
             Thread.startVirtualThread(watch);
             await().until(() -> single.server.blockingQueryCount() == 1);
             assertThat(metrics.prometheus()).contains("consul_rpc_query 2\n");
-            metered.call(ServerRequest.of(KvEndpoint.DELETE, "k"));
+            metered.call(ServerRequest.of(KvEndpoint.DELETE, Credential.NONE, "k"));
             watch.get();
             assertThatThrownBy(() -> metered.call(DESTROY)).isInstanceOf(ApiException.class);
         }
@@ -291,7 +292,7 @@ class MetricsTest {
                 new ApiException(ApiException.Kind.FORBIDDEN, "x"))) {
             var failing = new MeteredServerClient(new Failing(error), metrics, isServer);
             assertThatThrownBy(() -> failing.call(DESTROY)).isSameAs(error);
-            ServerRequest read = ServerRequest.of(CatalogEndpoint.NODES);
+            ServerRequest read = ServerRequest.of(CatalogEndpoint.NODES, Credential.NONE);
             assertThatThrownBy(() -> failing.call(read)).isSameAs(error);
         }
         assertThat(metrics.prometheus())

@@ -20,11 +20,12 @@ import registry.api.AnyDatacenter;
 import registry.api.ApiException;
 import registry.common.task.VirtualClock;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.health.HealthEndpoint;
 
 class AgentCacheTest {
-    private static final ServerRequest WEB = ServerRequest.of(HealthEndpoint.SERVICE, "web");
+    private static final ServerRequest WEB = ServerRequest.of(HealthEndpoint.SERVICE, Credential.NONE, "web");
 
     private final Site site = new Site();
     private final VirtualClock clock = new VirtualClock();
@@ -149,7 +150,8 @@ class AgentCacheTest {
 
     @Test
     void doesNotCacheLargeRequests() {
-        ServerRequest large = ServerRequest.of(WEB.route(), "web", Map.of("tag", List.of("x".repeat(100_000))));
+        ServerRequest large =
+                ServerRequest.of(WEB.route(), Credential.NONE, "web", Map.of("tag", List.of("x".repeat(100_000))));
         read(large);
         read(WEB);
         assertThat(cache.find(large)).isNull();
@@ -162,11 +164,11 @@ class AgentCacheTest {
         client = InetAddress.ofLiteral("10.0.0.1");
         read(WEB);
         client = InetAddress.ofLiteral("10.0.0.2");
-        ServerRequest first = ServerRequest.of(HealthEndpoint.SERVICE, "n0");
+        ServerRequest first = ServerRequest.of(HealthEndpoint.SERVICE, Credential.NONE, "n0");
         read(first);
-        ServerRequest second = ServerRequest.of(HealthEndpoint.SERVICE, "n1");
+        ServerRequest second = ServerRequest.of(HealthEndpoint.SERVICE, Credential.NONE, "n1");
         for (int n = 1; n < 300; n++) {
-            read(ServerRequest.of(HealthEndpoint.SERVICE, "n" + n));
+            read(ServerRequest.of(HealthEndpoint.SERVICE, Credential.NONE, "n" + n));
             assertThat(cache.find(first)).isNotNull();
         }
         assertThat(cache.find(WEB)).isNotNull();

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.catalog.CatalogEndpoint;
@@ -20,7 +21,7 @@ import registry.server.kv.KvEndpoint;
 class DatacenterFailoverClientTest {
     private static final String NONE = "[]";
     private static final ServerRequest PASSING =
-            ServerRequest.of(HealthEndpoint.SERVICE, "web", Map.of("passing", List.of("")));
+            ServerRequest.of(HealthEndpoint.SERVICE, Credential.NONE, "web", Map.of("passing", List.of("")));
 
     private final Site local = new Site();
     private final Site near = new Site();
@@ -88,7 +89,7 @@ class DatacenterFailoverClientTest {
     void wakesBlockingCatalogQueryWhenLastInstanceFails() throws Exception {
         local.instances = "[own]";
         far.instances = "[far]";
-        ServerRequest catalog = ServerRequest.of(CatalogEndpoint.SERVICE, "web");
+        ServerRequest catalog = ServerRequest.of(CatalogEndpoint.SERVICE, Credential.NONE, "web");
         ServerRequest next = catalog.waiting(read(catalog).index(), Duration.ofMinutes(1));
         Future<ApiResponse> blocked = HeldReads.startRead(any, next);
         await().until(() -> local.pendingCount() == 1);
@@ -109,7 +110,7 @@ class DatacenterFailoverClientTest {
     /** DNS reads all instances, and omits the critical ones itself. */
     @Test
     void failsInsteadOfReturningCriticalInstancesWhenDatacenterIsUnreachable() throws InterruptedException {
-        ServerRequest all = ServerRequest.of(HealthEndpoint.SERVICE, "web");
+        ServerRequest all = ServerRequest.of(HealthEndpoint.SERVICE, Credential.NONE, "web");
         String instance = "[{\"Checks\":[{\"Status\":\"passing\"},{\"Status\":\"%s\"}]}]";
         local.unfiltered = instance.formatted("critical");
         assertThat(text(read(all))).isEqualTo(local.unfiltered);
@@ -121,7 +122,7 @@ class DatacenterFailoverClientTest {
 
     @Test
     void rejectsWritesToAnyDatacenter() {
-        var write = ServerRequest.of(KvEndpoint.PUT, "a").withBody(new byte[1]);
+        var write = ServerRequest.of(KvEndpoint.PUT, Credential.NONE, "a").withBody(new byte[1]);
         assertThatThrownBy(() -> any.call(write))
                 .hasMessage("dc=any is only supported for reads; specify a datacenter for writes");
     }

@@ -35,6 +35,7 @@ import registry.common.encryption.Admission.Role;
 import registry.common.identity.MembershipView;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
+import registry.rpc.Credential;
 import registry.rpc.Datacenters;
 import registry.rpc.Freshness;
 import registry.rpc.RemoteServer;
@@ -167,7 +168,7 @@ class RpcClientTest {
     }
 
     private static ServerRequest query(long index) {
-        return ServerRequest.of(KvEndpoint.GET, "a").waiting(index, Duration.ofMinutes(1));
+        return ServerRequest.of(KvEndpoint.GET, Credential.NONE, "a").waiting(index, Duration.ofMinutes(1));
     }
 
     private static String respondingServer(Future<ApiResponse> response) throws Exception {
@@ -188,7 +189,8 @@ class RpcClientTest {
 
     @Test
     void failsWhenNoServerIsKnown() {
-        assertThatThrownBy(() -> client().write(CatalogEndpoint.DEREGISTER, "")).hasMessage("No known Consul servers");
+        assertThatThrownBy(() -> client().write(CatalogEndpoint.DEREGISTER, Credential.NONE, ""))
+                .hasMessage("No known Consul servers");
     }
 
     @Test
@@ -216,7 +218,8 @@ class RpcClientTest {
                 && client.peers().contains(s2.address));
         Future<ApiResponse> response = HeldReads.startRead(client, query(0));
         assertThat(respondingServer(response)).isEqualTo("s2");
-        assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
+        assertThat(client.write(CatalogEndpoint.DEREGISTER, Credential.NONE, "").found())
+                .isTrue();
     }
 
     @Test
@@ -343,7 +346,8 @@ class RpcClientTest {
         Future<ApiResponse> response = HeldReads.startRead(client, query(5));
         await().until(() -> s1.held.size() == 1);
         gossip.put("s1", s1.port, MembershipView.State.FAILED);
-        assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
+        assertThat(client.write(CatalogEndpoint.DEREGISTER, Credential.NONE, "").found())
+                .isTrue();
         s1.held.completeAll(s1.reply(6));
         assertThat(respondingServer(response)).isEqualTo("s1");
     }
@@ -362,10 +366,11 @@ class RpcClientTest {
         RpcClient client = client();
         await().until(() -> client.leaderAddress().equals(Optional.of(s1.address))
                 && client.peers().contains(s1.address));
-        assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
+        assertThat(client.write(CatalogEndpoint.DEREGISTER, Credential.NONE, "").found())
+                .isTrue();
         assertThat(s1.ids).hasSize(1).doesNotContainNull();
         assertThat(s2.ids).containsExactly(s1.ids.getFirst().asRetry());
-        client.write(CatalogEndpoint.DEREGISTER, "");
+        client.write(CatalogEndpoint.DEREGISTER, Credential.NONE, "");
         assertThat(s2.ids.get(1).number()).isEqualTo(2);
         assertThat(s2.ids.get(1).oldest()).isEqualTo(2);
     }
@@ -412,7 +417,8 @@ class RpcClientTest {
         Future<ApiResponse> response = HeldReads.startRead(client, query(5));
         long startNanos = System.nanoTime();
         s2.leader = s2.address;
-        assertThat(client.write(CatalogEndpoint.DEREGISTER, "").found()).isTrue();
+        assertThat(client.write(CatalogEndpoint.DEREGISTER, Credential.NONE, "").found())
+                .isTrue();
         assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isLessThan(deadline);
         await().atMost(deadline).until(() -> s2.held.size() == 1);
         completeQuery(s2, response);

@@ -41,6 +41,7 @@ import registry.api.json.Json;
 import registry.common.encryption.Keyring;
 import registry.common.identity.MembershipView;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.Datacenters;
 import registry.rpc.RequestId;
 import registry.rpc.ServerClient;
@@ -59,7 +60,7 @@ import registry.testsupport.OpenSsl;
 @Execution(ExecutionMode.CONCURRENT)
 class WanDirectoryTest {
 
-    private static final ServerRequest READ = ServerRequest.of(KvEndpoint.GET, "a");
+    private static final ServerRequest READ = ServerRequest.of(KvEndpoint.GET, Credential.NONE, "a");
 
     private final List<AutoCloseable> opened = new ArrayList<>();
 
@@ -211,7 +212,9 @@ class WanDirectoryTest {
 
         assertThat(read(client.in("dc2"))).isEqualTo("dc2");
         assertThat(read(client)).isEqualTo("dc1");
-        assertThat(client.in("dc2").write(CatalogEndpoint.DEREGISTER, "").found())
+        assertThat(client.in("dc2")
+                        .write(CatalogEndpoint.DEREGISTER, Credential.NONE, "")
+                        .found())
                 .isTrue();
         assertThat(local.writes).isEmpty();
         // The write keeps the client's request ID, so it is deduplicated regardless of which server forwards it.
@@ -450,7 +453,7 @@ class WanDirectoryTest {
 
         assertThatThrownBy(() -> read(servers))
                 .hasMessageStartingWith("Remote DC has no server currently reachable: dc2");
-        assertThatThrownBy(() -> servers.write(CatalogEndpoint.DEREGISTER, ""))
+        assertThatThrownBy(() -> servers.write(CatalogEndpoint.DEREGISTER, Credential.NONE, ""))
                 .isInstanceOfSatisfying(
                         ApiException.class, e -> assertThat(e.kind()).isEqualTo(ApiException.Kind.UNREACHABLE));
         assertThat(datacenters.names()).containsExactly("dc2");
@@ -470,7 +473,7 @@ class WanDirectoryTest {
         offline.close();
         WanDirectory datacenters = directoryOf(offline);
         RpcClient client = clientOf(new Site("dc1", 0, datacenters));
-        ServerRequest web = ServerRequest.of(HealthEndpoint.SERVICE, "web");
+        ServerRequest web = ServerRequest.of(HealthEndpoint.SERVICE, Credential.NONE, "web");
         assertThatThrownBy(() -> new DatacenterFailoverClient(client).in("any").call(web))
                 .hasMessageContaining("have not responded yet");
 

@@ -13,6 +13,7 @@ import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.common.acl.ResolvedToken;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.acl.AclEndpoint;
@@ -64,13 +65,14 @@ final class NodeClientTest {
                         : ApiResponse.text(200, isIdentity ? "identity" : request.token());
             };
             var client = new NodeClient(servers, tokens, "n1");
-            var read = ServerRequest.of(CatalogEndpoint.NODE_SERVICES, "n1");
-            var write = ServerRequest.of(CatalogEndpoint.DEREGISTER);
+            var read = ServerRequest.of(CatalogEndpoint.NODE_SERVICES, Credential.NONE, "n1");
+            var write = ServerRequest.of(CatalogEndpoint.DEREGISTER, Credential.NONE);
 
             assertThat(client.call(read).body()).asString().isEqualTo(reads);
             assertThat(client.call(write).body()).asString().isEqualTo(writes);
             for (var route : List.of(AgentNodeEndpoint.SERVICES, AgentNodeEndpoint.CHECKS)) {
-                assertThat(client.call(ServerRequest.of(route, "n1")).body())
+                assertThat(client.call(ServerRequest.of(route, Credential.NONE, "n1"))
+                                .body())
                         .asString()
                         .isEqualTo(writes);
             }

@@ -19,6 +19,7 @@ import registry.api.json.Json;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.TokenResolver;
@@ -153,8 +154,8 @@ public final class AclReplicator implements AutoCloseable {
         boolean unchanged = lastComparedIndex == store.current().index(TokenResolver.SCOPE);
         long knownIndex = unchanged ? status().replicatedIndex() : 0;
         var params = Map.of("known", List.of(unchanged ? lastComparedDigest : ""));
-        ServerRequest request = ServerRequest.of(AclEndpoint.REPLICATION_SOURCE, "", params)
-                .withToken(primary.secret().get())
+        var token = new Credential.Token(primary.secret().get());
+        ServerRequest request = ServerRequest.of(AclEndpoint.REPLICATION_SOURCE, token, "", params)
                 .waiting(knownIndex, QUERY_WAIT_TIME);
         ApiResponse reply = primary.servers().call(request);
         AclReplicationPayload remote = Json.read(reply.body(), AclReplicationPayload.class);

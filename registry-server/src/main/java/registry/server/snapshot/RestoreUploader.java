@@ -6,6 +6,7 @@ import java.util.UUID;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
+import registry.rpc.Credential;
 import registry.rpc.ServerClient;
 
 /** The client side of a restore, which uploads an archive to the servers in chunks and then commits it. */
@@ -19,10 +20,12 @@ public final class RestoreUploader {
     private static final int CHUNK_BYTES = 500 << 10;
 
     private final ServerClient servers;
+    private final Credential credential;
     private final String id = UUID.randomUUID().toString();
 
-    public RestoreUploader(ServerClient servers) {
+    public RestoreUploader(ServerClient servers, Credential credential) {
         this.servers = servers;
+        this.credential = credential;
     }
 
     /**
@@ -35,6 +38,7 @@ public final class RestoreUploader {
     public void checkHeaps(SnapshotArchive.Contents archive, long archiveBytes) {
         servers.write(
                 SnapshotEndpoint.CHECK_HEAPS,
+                credential,
                 new SnapshotEndpoint.HeapRequest(archiveBytes + RestoreTable.heapBytes(archive)));
     }
 
@@ -53,9 +57,9 @@ public final class RestoreUploader {
                 if (chunk.length == 0) {
                     break;
                 }
-                servers.write(SnapshotEndpoint.STAGE, new RestoreOp.Stage(id, parts++, chunk));
+                servers.write(SnapshotEndpoint.STAGE, credential, new RestoreOp.Stage(id, parts++, chunk));
             }
-            servers.write(SnapshotEndpoint.COMMIT, new RestoreOp.Commit(id, parts));
+            servers.write(SnapshotEndpoint.COMMIT, credential, new RestoreOp.Commit(id, parts));
             done = true;
         } finally {
             if (!done) {
@@ -71,7 +75,7 @@ public final class RestoreUploader {
      * @throws ApiException if the caller may not restore snapshots, or the servers cannot be reached
      */
     public void drop() {
-        servers.write(SnapshotEndpoint.DROP, new RestoreOp.Drop(id));
+        servers.write(SnapshotEndpoint.DROP, credential, new RestoreOp.Drop(id));
     }
 
     /** Tries to delete the staged chunks. If that fails, the leader deletes them after a timeout. */

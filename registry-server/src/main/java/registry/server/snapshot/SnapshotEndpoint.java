@@ -15,7 +15,6 @@ import registry.common.acl.Authorizer;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
 import registry.rpc.ApiResponse;
-import registry.rpc.Consistency;
 import registry.rpc.ServerRequest;
 import registry.server.feature.HeapAdmission;
 import registry.server.raft.Consensus;
@@ -64,11 +63,6 @@ public record SnapshotEndpoint(
     public static final ServerRoute<SnapshotEndpoint> DROP = step("Snapshot.Drop", RestoreOp.Drop.class);
 
     public static final List<ServerRoute<SnapshotEndpoint>> ROUTES = List.of(SAVE, CHECK_HEAPS, STAGE, COMMIT, DROP);
-
-    /** Returns a request for an archive that contains every write acknowledged so far. */
-    public static ServerRequest save() {
-        return ServerRequest.of(SAVE).with(Consistency.CONSISTENT).streamed(true);
-    }
 
     /**
      * Writes an archive of this server's own state, without checking any permission. No route may lead to this method.

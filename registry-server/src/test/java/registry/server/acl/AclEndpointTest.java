@@ -40,7 +40,6 @@ import registry.common.acl.Permission;
 import registry.common.acl.ResolvedToken;
 import registry.common.acl.Resource;
 import registry.common.identity.MembershipView;
-import registry.rpc.TokenContext;
 import registry.server.TestServer;
 import registry.server.config.AclConfig;
 
@@ -77,7 +76,7 @@ final class AclEndpointTest {
     }
 
     private JsonNode write(String route, String id, Object body) {
-        return TokenContext.as(ROOT, () -> test.write(route, id, body));
+        return test.as(ROOT).write(route, id, body);
     }
 
     private JsonNode create(AclToken token) {
@@ -108,8 +107,8 @@ final class AclEndpointTest {
         return write("PUT /v1/acl/role", "", new AclRole("", name, "", grants, "", 0, 0));
     }
 
-    private JsonNode bootstrap(String secret) {
-        return test.write("PUT /v1/acl/bootstrap", "", Map.of("BootstrapSecret", secret));
+    private JsonNode bootstrap(String caller, String secret) {
+        return test.as(caller).write("PUT /v1/acl/bootstrap", "", Map.of("BootstrapSecret", secret));
     }
 
     private static JsonNode json(String text) {
@@ -138,9 +137,7 @@ final class AclEndpointTest {
     void rejectedBootstrapDoesNotAppendToLog(String token) {
         await().until(() -> test.text("GET /v1/acl/policies", "", "token=root").contains("read-only"));
         long before = test.consensus.index();
-        assertRejected(
-                "Permission denied: ACL bootstrap no longer allowed",
-                () -> TokenContext.as(token, () -> bootstrap("")));
+        assertRejected("Permission denied: ACL bootstrap no longer allowed", () -> bootstrap(token, ""));
         assertThat(test.consensus.index()).isEqualTo(before);
     }
 
@@ -151,7 +148,7 @@ final class AclEndpointTest {
         Files.writeString(file, "4711\n");
         String error = "";
         try {
-            bootstrap("");
+            bootstrap("", "");
         } catch (ApiException e) {
             error = e.text();
         }
@@ -159,12 +156,12 @@ final class AclEndpointTest {
         Files.writeString(file, error.replaceAll(".*: |\\)", ""));
         String chosen = UUID.randomUUID().toString();
 
-        JsonNode token = TokenContext.as(caller, () -> bootstrap(chosen));
+        JsonNode token = bootstrap(caller, chosen);
 
         assertThat(secret(token)).isEqualTo(chosen);
         assertThat(rules(token)).isEqualTo(CompiledPolicy.ALL);
         assertThat(file).doesNotExist();
-        assertRejected("Permission denied: ", () -> bootstrap(""));
+        assertRejected("Permission denied: ", () -> bootstrap("", ""));
     }
 
     @Test
@@ -359,7 +356,7 @@ final class AclEndpointTest {
         String create = "PUT /v1/acl/token";
         assertRejected(
                 "Permission denied: token with AccessorID '",
-                () -> TokenContext.as(auditor, () -> test.write(create, "", Map.of())));
+                () -> test.as(auditor).write(create, "", Map.of()));
         assertRejected(
                 "Permission denied: anonymous token lacks permission 'acl:write'",
                 () -> test.write(create, "", Map.of()));

@@ -25,7 +25,6 @@ import registry.common.acl.DefaultPolicy;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
 import registry.common.task.Clock;
-import registry.rpc.TokenContext;
 import registry.server.TestServer;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
@@ -221,7 +220,7 @@ class AclLifecycleTest {
     void reportsWhetherTheCallerHasAPermission(String resource, String access, boolean allowed) {
         var body = List.of(Map.of("Resource", resource, "Segment", "k", "Access", access));
 
-        JsonNode results = TokenContext.as(secret, () -> test.write(AUTHORIZE, "", body));
+        JsonNode results = test.as(secret).write(AUTHORIZE, "", body);
 
         assertThat(results.at("/0/Allow")).hasToString(String.valueOf(allowed));
     }
@@ -268,7 +267,7 @@ class AclLifecycleTest {
         String[] parts = substitute(request).split("[ /]");
         String route = parts[0] + " /v1/acl/" + parts[1] + (parts.length > 2 ? "/" : "");
         JsonNode json = Json.tree(substitute(body.replace('\'', '"')).getBytes(UTF_8));
-        return TokenContext.as(ROOT, () -> test.write(route, parts.length > 2 ? parts[2] : "", json));
+        return test.as(ROOT).write(route, parts.length > 2 ? parts[2] : "", json);
     }
 
     private String substitute(String template) {

@@ -29,11 +29,11 @@ import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.acl.Authorizer;
 import registry.common.acl.DefaultPolicy;
+import registry.rpc.Credential;
 import registry.rpc.Datacenters;
 import registry.rpc.RetryingServerClient;
 import registry.rpc.RpcTarget;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.server.TestClock;
 import registry.server.TestServer;
 import registry.server.config.AclConfig;
@@ -115,10 +115,10 @@ final class AclReplicatorTest {
                 .withTrustedMembers(true);
         var server = new TestServer(dataDir, config);
         // One command creates the built-in tokens and the global-management policy.
-        ServerRequest listPolicies = TestServer.query("GET /v1/acl/policies", "", 0, Duration.ZERO);
+        ServerRequest listPolicies = TestServer.query("GET /v1/acl/policies", "", 0, Duration.ZERO)
+                .with(Credential.ServerAuthority.INSTANCE);
         await().ignoreExceptions()
-                .until(() -> TestServer.write(server.server.privilegedClient(), listPolicies)
-                        .contains("global-management"));
+                .until(() -> TestServer.write(server.server, listPolicies).contains("global-management"));
         return server;
     }
 
@@ -134,7 +134,7 @@ final class AclReplicatorTest {
     }
 
     private static JsonNode write(TestServer target, String secret, String route, String id, Object body) {
-        return TokenContext.as(secret, () -> target.write(route, id, body));
+        return target.as(secret).write(route, id, body);
     }
 
     private static String createPolicy(TestServer target, String secret, String name, String rules) {
@@ -157,7 +157,7 @@ final class AclReplicatorTest {
     /** Returns whether the secondary datacenter allows the token to read a key. */
     private boolean mayRead(String secret) {
         try {
-            var read = ServerRequest.of(KvEndpoint.GET, "a").withToken(secret);
+            var read = ServerRequest.of(KvEndpoint.GET, new Credential.Token(secret), "a");
             return !secondary.server.call(read).found();
         } catch (ApiException denied) {
             assertThat(denied.kind()).isEqualTo(ApiException.Kind.FORBIDDEN);
@@ -187,8 +187,7 @@ final class AclReplicatorTest {
         deleteToken(primary, created);
         await().until(() -> !mayRead(created.path("SecretID").asText()));
         for (String token : List.of("", ROOT, "unknown")) {
-            assertThatThrownBy(
-                            () -> TokenContext.as(token, () -> secondary.write("PUT /v1/acl/bootstrap", "", Map.of())))
+            assertThatThrownBy(() -> secondary.as(token).write("PUT /v1/acl/bootstrap", "", Map.of()))
                     .hasMessage("ACLs must be bootstrapped in the primary datacenter dc0");
         }
     }
@@ -200,7 +199,8 @@ final class AclReplicatorTest {
         byte[] replicated = Archives.of(secondary.state(), Fsm.TABLES);
         secondary.close();
         secondary = server(dataDir, "");
-        new RestoreUploader(secondary.server.privilegedClient()).run(new ByteArrayInputStream(replicated));
+        new RestoreUploader(secondary.server, Credential.ServerAuthority.INSTANCE)
+                .run(new ByteArrayInputStream(replicated));
 
         Supplier<JsonNode> bootstrap = () -> secondary.write("PUT /v1/acl/bootstrap", "", Map.of());
         String denial = assertThrows(ApiException.class, bootstrap::get).text();

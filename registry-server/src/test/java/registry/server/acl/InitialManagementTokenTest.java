@@ -23,8 +23,8 @@ import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.common.identity.MembershipView;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.server.TestRoutes;
 import registry.server.TestServer;
 import registry.server.catalog.CatalogTable;
@@ -76,7 +76,8 @@ class InitialManagementTokenTest {
         assertThat(events.list).hasSize(1);
 
         for (int i = 0; i < 2; i++) {
-            new RestoreUploader(test.server.privilegedClient()).run(new ByteArrayInputStream(withoutToken));
+            new RestoreUploader(test.server, Credential.ServerAuthority.INSTANCE)
+                    .run(new ByteArrayInputStream(withoutToken));
             deleteToken();
         }
         assertThat(events.list)
@@ -106,7 +107,7 @@ class InitialManagementTokenTest {
         deleteToken();
         assertThat(rejectedBootstrap()).hasMessage(denial.text());
         Files.writeString(dir.resolve("acl-bootstrap-reset"), denial.text().replaceAll("\\D", ""));
-        assertThat(TokenContext.as(bootstrap(), () -> test.put("key", "value"))).isTrue();
+        assertThat(test.as(bootstrap()).put("key", "value")).isTrue();
     }
 
     private ApiException rejectedBootstrap() {
@@ -138,7 +139,8 @@ class InitialManagementTokenTest {
     }
 
     private void write(String route, String name) throws InterruptedException {
-        var request = ServerRequest.of(TestRoutes.named(route), name).withBody(Json.write(Map.of()));
-        test.server.privilegedClient().call(request);
+        var request = ServerRequest.of(TestRoutes.named(route), Credential.ServerAuthority.INSTANCE, name)
+                .withBody(Json.write(Map.of()));
+        test.server.call(request);
     }
 }

@@ -24,8 +24,8 @@ import registry.common.acl.Authorizer;
 import registry.common.acl.DefaultPolicy;
 import registry.common.identity.MembershipView;
 import registry.common.task.Clock;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.server.TestServer;
 import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
@@ -75,9 +75,9 @@ class NodeTokenBinderTest {
     }
 
     private boolean writes(String secret, String node) {
-        return TokenContext.as(secret, () -> test.register("""
+        return test.as(secret).register("""
                                 {"Node": "%s", "SkipNodeUpdate": true, "Checks": [{"Name": "disk"}]}
-                                """.formatted(node)));
+                                """.formatted(node));
     }
 
     private void assertDenied(String secret, String node) {
@@ -87,7 +87,7 @@ class NodeTokenBinderTest {
     }
 
     private void deregister(String node) {
-        TokenContext.as("root", () -> test.deregister("{\"Node\": \"" + node + "\"}"));
+        test.as("root").deregister("{\"Node\": \"" + node + "\"}");
     }
 
     @Test
@@ -107,7 +107,7 @@ class NodeTokenBinderTest {
     @ParameterizedTest
     @EnumSource(names = {"ALIVE", "LEAVING", "FAILED", "LEFT"})
     void forgedMemberCannotTakeOverOrRemoveExternalNode(MembershipView.State state) {
-        TokenContext.as("root", () -> test.register("{\"Node\": \"db\", \"Address\": \"10.0.0.5\"}"));
+        test.as("root").register("{\"Node\": \"db\", \"Address\": \"10.0.0.5\"}");
         member("db", ANOTHER, state, Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("forged")));
         awaitReconciliation();
 
@@ -121,13 +121,13 @@ class NodeTokenBinderTest {
     @ParameterizedTest
     @EnumSource(names = {"ALIVE", "LEAVING", "FAILED", "LEFT"})
     void knowingTheIdOfExternalNodeGrantsNothing(MembershipView.State state) {
-        TokenContext.as("root", () -> test.register(EXTERNAL_NODE));
+        test.as("root").register(EXTERNAL_NODE);
         member("db", ANOTHER, state, Map.of(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest("forged")));
         awaitReconciliation();
 
         assertThatThrownBy(() -> writes("forged", "db"))
                 .hasMessageMatching("(?s).*(Permission denied|ACL not found).*");
-        assertThatThrownBy(() -> TokenContext.as("forged", () -> test.registerAsAgent(EXTERNAL_NODE)))
+        assertThatThrownBy(() -> test.as("forged").registerAsAgent(EXTERNAL_NODE))
                 .hasMessageMatching("(?s).*(Permission denied|ACL not found).*");
         assertThat(CatalogTable.node(test.state(), "db").address()).isEqualTo("10.0.0.5");
         assertThat(CatalogTable.hasSerfHealth(test.state(), "db")).isFalse();
@@ -135,32 +135,32 @@ class NodeTokenBinderTest {
 
     @Test
     void agentWithServiceWriteCannotTakeOverExternalNode() {
-        TokenContext.as("root", () -> test.register(EXTERNAL_NODE));
+        test.as("root").register(EXTERNAL_NODE);
         var grants = Map.of("ServiceIdentities", List.of(Map.of("ServiceName", "api")));
-        String secret = TokenContext.as("root", () -> test.write("PUT /v1/acl/token", "", grants))
+        String secret = test.as("root")
+                .write("PUT /v1/acl/token", "", grants)
                 .path("SecretID")
                 .asText();
         String unchanged = EXTERNAL_NODE.replace("}", ", \"Service\": {\"Service\": \"api\"}}");
-        assertThat(TokenContext.as(secret, () -> test.register(unchanged))).isTrue();
+        assertThat(test.as(secret).register(unchanged)).isTrue();
 
-        assertThatThrownBy(() -> TokenContext.as(secret, () -> test.registerAsAgent(unchanged)))
-                .hasMessageContaining("Permission denied");
+        assertThatThrownBy(() -> test.as(secret).registerAsAgent(unchanged)).hasMessageContaining("Permission denied");
         assertThat(CatalogTable.hasSerfHealth(test.state(), "db")).isFalse();
     }
 
     @Test
     void agentWithNodeWriteTakesOverExternalNode() {
-        TokenContext.as("root", () -> test.register(EXTERNAL_NODE));
+        test.as("root").register(EXTERNAL_NODE);
         announce("db", ANOTHER, "second");
         awaitReconciliation();
 
-        TokenContext.as("root", () -> test.registerAsAgent(EXTERNAL_NODE));
+        test.as("root").registerAsAgent(EXTERNAL_NODE);
         awaitBound("db", "second");
     }
 
     @Test
     void forgedMemberCannotRenameExternalNodeById() {
-        TokenContext.as("root", () -> test.register(EXTERNAL_NODE));
+        test.as("root").register(EXTERNAL_NODE);
         announce("invented", ANOTHER, "forged");
         awaitReconciliation();
 
@@ -182,9 +182,7 @@ class NodeTokenBinderTest {
         });
         assertThat(CatalogTable.node(test.state(), "web").address()).isEqualTo("10.0.0.1");
 
-        TokenContext.as(
-                "first",
-                () -> test.register("{\"Node\": \"web\", \"ID\": \"%s\", \"Address\": \"10.6.6.6\"}".formatted(WEB)));
+        test.as("first").register("{\"Node\": \"web\", \"ID\": \"%s\", \"Address\": \"10.6.6.6\"}".formatted(WEB));
         awaitWakeUp().until(() -> serfHealth("web").equals(HealthCheck.PASSING));
     }
 
@@ -264,14 +262,15 @@ class NodeTokenBinderTest {
             advance(CatalogMembers.CONFIRMATION_DELAY);
             return serfHealth("web").equals(HealthCheck.CRITICAL);
         });
-        var register = ServerRequest.of(AgentNodeEndpoint.REGISTER, StateTokenResolver.digest("second"))
+        var register = ServerRequest.of(
+                        AgentNodeEndpoint.REGISTER, Credential.NONE, StateTokenResolver.digest("second"))
                 .withBody(Json.write(Map.of("Node", "web", "ID", id, "Address", "10.0.0.1")));
         assertThatThrownBy(() -> send("second", register))
                 .hasFieldOrPropertyWithValue("kind", ApiException.Kind.NAME_RESERVED)
                 .hasMessageEndingWith("registry force-leave web");
         assertThatThrownBy(() -> send("second", leave(WEB))).hasMessageContaining("Permission denied");
 
-        send("root", hasToken ? register : ServerRequest.of(AgentNodeEndpoint.FORCE_LEAVE, "web"));
+        send("root", hasToken ? register : ServerRequest.of(AgentNodeEndpoint.FORCE_LEAVE, Credential.NONE, "web"));
 
         awaitBound("web", "second");
         awaitWakeUp().until(() -> serfHealth("web").equals(HealthCheck.PASSING));
@@ -281,7 +280,7 @@ class NodeTokenBinderTest {
     @Test
     void onlyItsOwnLeaveRemovesHealthyNode() {
         assertThat(writes("first", "web")).isTrue();
-        send("root", ServerRequest.of(AgentNodeEndpoint.FORCE_LEAVE, "web"));
+        send("root", ServerRequest.of(AgentNodeEndpoint.FORCE_LEAVE, Credential.NONE, "web"));
         member(
                 "web",
                 WEB,
@@ -297,7 +296,7 @@ class NodeTokenBinderTest {
     }
 
     private static ServerRequest leave(String id) {
-        return ServerRequest.of(AgentNodeEndpoint.LEAVE, "web", Map.of("id", List.of(id)));
+        return ServerRequest.of(AgentNodeEndpoint.LEAVE, Credential.NONE, "web", Map.of("id", List.of(id)));
     }
 
     private void send(String secret, ServerRequest request) {
@@ -390,12 +389,11 @@ class NodeTokenBinderTest {
         test.members.respondToProbes("web", MembershipView.ProbeResult.RUNNING);
         test.members.forget("web");
         announce("renamed", WEB, "second");
-        assertThatThrownBy(() -> TokenContext.as("second", () -> test.registerAsAgent(renamed)))
-                .hasMessageContaining("Permission denied");
+        assertThatThrownBy(() -> test.as("second").registerAsAgent(renamed)).hasMessageContaining("Permission denied");
 
         announce("renamed", WEB, "first");
         awaitReconciliation();
-        TokenContext.as("first", () -> test.registerAsAgent(renamed));
+        test.as("first").registerAsAgent(renamed);
 
         awaitBound("renamed", "first");
         assertThat(CatalogTable.node(test.state(), "web")).isNull();
@@ -408,11 +406,10 @@ class NodeTokenBinderTest {
         test.members.respondToProbes("web", MembershipView.ProbeResult.RUNNING);
         test.members.forget("web");
         announce("WEB", WEB, "second");
-        assertThatThrownBy(() -> TokenContext.as("second", () -> test.registerAsAgent(renamed)))
-                .hasMessageContaining("Permission denied");
+        assertThatThrownBy(() -> test.as("second").registerAsAgent(renamed)).hasMessageContaining("Permission denied");
 
         announce("WEB", WEB, "first");
-        TokenContext.as("first", () -> test.registerAsAgent(renamed));
+        test.as("first").registerAsAgent(renamed);
 
         assertThat(CatalogTable.node(test.state(), "web").node()).isEqualTo("WEB");
         assertThat(writes("first", "WEB")).isTrue();

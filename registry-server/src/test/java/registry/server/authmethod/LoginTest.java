@@ -38,7 +38,9 @@ import registry.api.AclToken;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
-import registry.rpc.TokenContext;
+import registry.rpc.Consistency;
+import registry.rpc.Credential;
+import registry.rpc.ServerRequest;
 import registry.server.TestServer;
 import registry.server.acl.AclTables;
 import registry.server.config.AclConfig;
@@ -465,10 +467,9 @@ final class LoginTest {
     /** Returns the current state, read from a snapshot archive. */
     private State state() {
         try {
-            byte[] archive = test.server
-                    .privilegedClient()
-                    .call(SnapshotEndpoint.save().streamed(false))
-                    .body();
+            var save = ServerRequest.of(SnapshotEndpoint.SAVE, Credential.ServerAuthority.INSTANCE)
+                    .with(Consistency.CONSISTENT);
+            byte[] archive = test.server.call(save).body();
             return SnapshotArchive.read(new ByteArrayInputStream(archive), Fsm.TABLES)
                     .state();
         } catch (IOException | InterruptedException e) {
@@ -503,7 +504,7 @@ final class LoginTest {
     }
 
     private JsonNode admin(String route, String name, Object body) {
-        return TokenContext.as(ROOT, () -> test.write(route, name, body));
+        return test.as(ROOT).write(route, name, body);
     }
 
     private JsonNode read(String path, String name, String... params) {
@@ -517,13 +518,12 @@ final class LoginTest {
     }
 
     private JsonNode logout(String secret) {
-        return TokenContext.as(secret, () -> test.write("POST /v1/acl/logout", "", ""));
+        return test.as(secret).write("POST /v1/acl/logout", "", "");
     }
 
     private boolean canWriteService(JsonNode token, String service) {
         var permission = Map.of("Resource", "service", "Segment", service, "Access", "write");
-        JsonNode result = TokenContext.as(
-                secret(token), () -> test.write("POST /v1/internal/acl/authorize", "", List.of(permission)));
+        JsonNode result = test.as(secret(token)).write("POST /v1/internal/acl/authorize", "", List.of(permission));
         return result.path(0).path("Allow").asBoolean();
     }
 

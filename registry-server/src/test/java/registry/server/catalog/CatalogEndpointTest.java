@@ -12,6 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
 import registry.api.json.Json;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.TestServer;
 
@@ -41,7 +42,7 @@ class CatalogEndpointTest {
             })
     void rejectsUnsupportedFieldByName(String field, String expectedError) {
         String body = "{'Node':'a','Address':'b'," + field + "}";
-        var request = ServerRequest.of(CatalogEndpoint.REGISTER)
+        var request = ServerRequest.of(CatalogEndpoint.REGISTER, Credential.NONE)
                 .withBody(body.replace('\'', '"').getBytes(UTF_8));
         assertThatThrownBy(() -> TestServer.write(test.server, request))
                 .hasMessage("Request decode failed: " + expectedError.replace('\'', '"'));

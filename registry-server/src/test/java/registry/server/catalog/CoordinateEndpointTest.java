@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.TestRoutes;
 import registry.server.TestServer;
@@ -20,7 +21,7 @@ class CoordinateEndpointTest {
 
         assertThat(TestServer.write(
                         test.server,
-                        ServerRequest.of(TestRoutes.named("PUT /v1/coordinate/update"))
+                        ServerRequest.of(TestRoutes.named("PUT /v1/coordinate/update"), Credential.NONE)
                                 .withBody(update)))
                 .isEmpty();
 

@@ -7,7 +7,6 @@ import static org.awaitility.Awaitility.await;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Supplier;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -17,9 +16,9 @@ import registry.api.KvWrite;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.RequestId;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.rpc.WriteContext;
 import registry.server.TestServer;
 import registry.server.config.AclConfig;
@@ -48,11 +47,7 @@ class RetriedWritesTest {
                         .withInitialManagement("root")
                         .withTrustedMembers(true));
         await().ignoreExceptions()
-                .until(() -> asRoot(() -> test.register("{\"Node\": \"db\", \"Address\": \"10.0.0.5\"}")));
-    }
-
-    private static <T> T asRoot(Supplier<T> call) {
-        return TokenContext.as("root", call::get);
+                .until(() -> test.as("root").register("{\"Node\": \"db\", \"Address\": \"10.0.0.5\"}"));
     }
 
     /**
@@ -69,7 +64,8 @@ class RetriedWritesTest {
     }
 
     private static ServerRequest txn(String operations) {
-        return ServerRequest.of(TxnEndpoint.APPLY).withBody(("{\"Ops\": [" + operations + "]}").getBytes(UTF_8));
+        return ServerRequest.of(TxnEndpoint.APPLY, Credential.NONE)
+                .withBody(("{\"Ops\": [" + operations + "]}").getBytes(UTF_8));
     }
 
     private static String set(String key) {
@@ -78,21 +74,24 @@ class RetriedWritesTest {
 
     private boolean exists(String key) throws InterruptedException {
         return test.server
-                        .call(ServerRequest.of(KvEndpoint.GET, key).withToken("root"))
+                        .call(ServerRequest.of(KvEndpoint.GET, new Credential.Token("root"), key))
                         .status()
                 == 200;
     }
 
     /** Creates a token without permissions and returns it as JSON. {@link #grantKeys} lets the token write all keys. */
     private String createToken() {
-        return asRoot(() -> test.write("PUT /v1/acl/token", "", Map.of())).toString();
+        return test.as("root").write("PUT /v1/acl/token", "", Map.of()).toString();
     }
 
     private void grantKeys(String token) {
-        asRoot(() -> test.write(
-                "PUT /v1/acl/policy", "", Map.of("Name", "keys", "Rules", "key_prefix \"\" { policy = \"write\" }")));
+        test.as("root")
+                .write(
+                        "PUT /v1/acl/policy",
+                        "",
+                        Map.of("Name", "keys", "Rules", "key_prefix \"\" { policy = \"write\" }"));
         String accessor = Json.tree(token.getBytes(UTF_8)).path("AccessorID").asText();
-        asRoot(() -> test.write("PUT /v1/acl/token/", accessor, Map.of("Policies", List.of(Map.of("Name", "keys")))));
+        test.as("root").write("PUT /v1/acl/token/", accessor, Map.of("Policies", List.of(Map.of("Name", "keys"))));
     }
 
     private static String secret(String token) {
@@ -116,7 +115,7 @@ class RetriedWritesTest {
     void retryOfRolledBackTransactionIsRolledBack() throws Exception {
         ServerRequest request = txn("{\"KV\": {\"Verb\": \"get\", \"Key\": \"needed\"}}, " + set("a"));
         String first = send(FIRST, "root", request);
-        asRoot(() -> test.put("needed", "x"));
+        test.as("root").put("needed", "x");
 
         assertThat(first).startsWith("409");
         assertThat(send(RETRY, "root", request)).isEqualTo(first);
@@ -125,10 +124,10 @@ class RetriedWritesTest {
 
     @Test
     void writeThatTheStateMachineRejectedIsNotAppliedLater() throws Exception {
-        ServerRequest create = ServerRequest.of(SessionEndpoint.CREATE)
+        ServerRequest create = ServerRequest.of(SessionEndpoint.CREATE, Credential.NONE)
                 .withBody("{\"Node\": \"later\", \"NodeChecks\": []}".getBytes(UTF_8));
         String rejection = send(RETRY, "root", create);
-        asRoot(() -> test.register("{\"Node\": \"later\", \"Address\": \"10.0.0.6\"}"));
+        test.as("root").register("{\"Node\": \"later\", \"Address\": \"10.0.0.6\"}");
 
         assertThat(rejection).contains("Missing node registration");
         assertThat(send(FIRST, "root", create)).isEqualTo(rejection);
@@ -172,17 +171,17 @@ class RetriedWritesTest {
 
     @Test
     void retryOfSessionRenewalReturnsTheSession() throws Exception {
-        String id = asRoot(() -> test.write(
-                        "PUT /v1/session/create", "", Map.of("Node", "db", "NodeChecks", List.of(), "TTL", "60s")))
+        String id = test.as("root")
+                .write("PUT /v1/session/create", "", Map.of("Node", "db", "NodeChecks", List.of(), "TTL", "60s"))
                 .path("ID")
                 .asText();
-        ServerRequest renew = ServerRequest.of(SessionEndpoint.RENEW, id);
+        ServerRequest renew = ServerRequest.of(SessionEndpoint.RENEW, Credential.NONE, id);
         String first = send(FIRST, "root", renew);
 
         assertThat(first).startsWith("200").contains(id);
         assertThat(send(RETRY, "root", renew)).isEqualTo(first);
 
-        asRoot(() -> test.session("destroy", id));
+        test.as("root").session("destroy", id);
         assertThat(send(RETRY, "root", renew)).as("after the session has ended").contains("not found");
     }
 }

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import registry.api.json.Json;
 import registry.rpc.Consistency;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.kv.KvEndpoint;
 
@@ -20,7 +21,7 @@ record ReadResult(long modified, String value) {
 
     static ReadResult of(ServerIncarnation server, String key, Consistency consistency)
             throws IOException, InterruptedException {
-        var request = ServerRequest.of(KvEndpoint.GET, key).with(consistency);
+        var request = ServerRequest.of(KvEndpoint.GET, Credential.NONE, key).with(consistency);
         var reply = server.call(request);
         if (!reply.found()) {
             return ABSENT;

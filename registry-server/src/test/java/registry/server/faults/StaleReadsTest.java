@@ -18,6 +18,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.faults.FaultCluster.Node;
 import registry.server.kv.KvEndpoint;
@@ -25,8 +26,9 @@ import registry.server.kv.KvEndpoint;
 /** Verifies that a stale read never understates the age of its data. */
 @Execution(ExecutionMode.CONCURRENT)
 class StaleReadsTest {
-    private static final ServerRequest READ =
-            ServerRequest.of(KvEndpoint.GET, "key", Map.of("raw", List.of(""))).with(Consistency.STALE);
+    private static final ServerRequest READ = ServerRequest.of(
+                    KvEndpoint.GET, Credential.NONE, "key", Map.of("raw", List.of("")))
+            .with(Consistency.STALE);
 
     @TempDir
     Path tmp;

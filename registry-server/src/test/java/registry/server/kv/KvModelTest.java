@@ -21,6 +21,7 @@ import registry.api.Session;
 import registry.api.Txn;
 import registry.api.TxnResult;
 import registry.api.json.Json;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.TestServer;
 import registry.server.txn.TxnEndpoint;
@@ -187,7 +188,7 @@ class KvModelTest {
     }
 
     private TxnResult send(Txn txn) throws InterruptedException {
-        ServerRequest request = ServerRequest.of(txn.writes() ? TxnEndpoint.APPLY : TxnEndpoint.READ);
+        ServerRequest request = ServerRequest.of(txn.writes() ? TxnEndpoint.APPLY : TxnEndpoint.READ, Credential.NONE);
         return Json.read(test.server.call(request.withBody(Json.write(txn))).body(), TxnResult.class);
     }
 

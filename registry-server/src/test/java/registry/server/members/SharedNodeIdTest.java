@@ -29,6 +29,7 @@ import registry.common.acl.DefaultPolicy;
 import registry.common.identity.MembershipView;
 import registry.common.identity.MembershipView.ProbeResult;
 import registry.common.os.HeapMonitor;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.TestRoutes;
 import registry.server.TestServer;
@@ -282,7 +283,8 @@ class SharedNodeIdTest {
         boolean sync(Agent agent) {
             var node = new Node(ID, agent.name(), agent.address(), "dc1", null, null, null, 0, 0);
             NodeService service = NodeService.of("web", "web", List.of(), null, 80);
-            ServerRequest request = ServerRequest.of(TestRoutes.named(AgentNodeEndpoint.REGISTER.name()))
+            ServerRequest request = ServerRequest.of(
+                            TestRoutes.named(AgentNodeEndpoint.REGISTER.name()), Credential.NONE)
                     .withBody(Json.write(CatalogRegistration.on(node, service, List.of(), false)));
             try {
                 new AgentNodeEndpoint(server).register(store.current(), Authorizer.ALLOW_ALL, request);

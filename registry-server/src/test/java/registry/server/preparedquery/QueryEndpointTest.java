@@ -12,6 +12,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import registry.api.Session;
 import registry.api.json.Json;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.TestRoutes;
 import registry.server.TestServer;
@@ -37,7 +38,8 @@ class QueryEndpointTest {
 
     private String apply(String method, String id, String json) {
         return TestServer.write(
-                test.server, ServerRequest.of(TestRoutes.named(method), id).withBody(json.getBytes(UTF_8)));
+                test.server,
+                ServerRequest.of(TestRoutes.named(method), Credential.NONE, id).withBody(json.getBytes(UTF_8)));
     }
 
     private String create(String json) {

@@ -16,9 +16,9 @@ import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.server.TestServer;
 import registry.server.config.AclConfig;
 
@@ -58,8 +58,9 @@ class QueryFailoverTest {
         String query = """
                 {"Name":"q","Service":{"Service":"web","Tags":["a"],"Failover":%s},"DNS":{"TTL":"7s"}}\
                 """.formatted(failover);
-        local.server.call(ServerRequest.of(QueryEndpoint.CREATE).withBody(query.getBytes(UTF_8)));
-        ServerRequest execution = ServerRequest.of(QueryEndpoint.EXECUTE, "q");
+        local.server.call(
+                ServerRequest.of(QueryEndpoint.CREATE, Credential.NONE).withBody(query.getBytes(UTF_8)));
+        ServerRequest execution = ServerRequest.of(QueryEndpoint.EXECUTE, Credential.NONE, "q");
         return Json.tree(server.call(execution).body());
     }
 
@@ -104,17 +105,17 @@ class QueryFailoverTest {
         var acl = AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement("root");
         try (var remote = new TestServer(dataDir, acl)) {
             String web = "{\"Node\":\"far\",\"Address\":\"x\",\"Service\":{\"Service\":\"web\"}}";
-            await().ignoreExceptions().until(() -> TokenContext.as("root", () -> remote.register(web)));
+            await().ignoreExceptions().until(() -> remote.as("root").register(web));
             String template = """
                     {"Name":"q-","Token":"%s","Template":{"Type":"name_prefix_match"},
                      "Service":{"Service":"${name.suffix}","Failover":{"NearestN":1}}}
                     """.formatted(stored);
-            local.server.call(ServerRequest.of(QueryEndpoint.CREATE).withBody(template.getBytes(UTF_8)));
+            local.server.call(
+                    ServerRequest.of(QueryEndpoint.CREATE, Credential.NONE).withBody(template.getBytes(UTF_8)));
             var failover = new QueryFailover(
                     local.server, local.server::preparedQuery, () -> List.of("remote"), _ -> remote.server);
 
-            byte[] body = failover.call(ServerRequest.of(QueryEndpoint.EXECUTE, "q-web")
-                            .withToken(caller)
+            byte[] body = failover.call(ServerRequest.of(QueryEndpoint.EXECUTE, new Credential.Token(caller), "q-web")
                             .streamed(true))
                     .body();
 

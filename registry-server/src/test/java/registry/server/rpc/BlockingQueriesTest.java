@@ -20,6 +20,7 @@ import registry.common.os.HeapMonitor;
 import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
+import registry.rpc.Credential;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.server.TestServer;
@@ -33,7 +34,8 @@ import registry.server.txn.TxnEndpoint;
 
 class BlockingQueriesTest {
     private static final RpcRoute ROUTE = new RpcRoute.Unknown("Test.Read", RpcRoute.Kind.QUERY);
-    private static final ServerRequest BLOCKED = ServerRequest.of(ROUTE).waiting(7, Duration.ofMinutes(5));
+    private static final ServerRequest BLOCKED =
+            ServerRequest.of(ROUTE, Credential.NONE).waiting(7, Duration.ofMinutes(5));
 
     private final StateStore store = new StateStore(new StateWatches(BlockingQueries::wake));
 
@@ -56,7 +58,7 @@ class BlockingQueriesTest {
     void rejectsStaleReadWhenStateIsDiscardedAfterItStarted() {
         store.commit(new Tx(store.current(), 1, 0));
         consensus.depose();
-        ServerRequest stale = ServerRequest.of(ROUTE).with(Consistency.STALE);
+        ServerRequest stale = ServerRequest.of(ROUTE, Credential.NONE).with(Consistency.STALE);
         ReadPlan discarding = ReadPlan.of(
                 List.of(),
                 state -> {
@@ -105,7 +107,7 @@ class BlockingQueriesTest {
             test.write("POST /v1/query", "", Map.of("Name", "q", "Service", Map.of("Service", "web")));
             test.consensus.depose();
             test.consensus.setLastContactMillis(5_000);
-            ServerRequest execute = ServerRequest.of(QueryEndpoint.EXECUTE, "q");
+            ServerRequest execute = ServerRequest.of(QueryEndpoint.EXECUTE, Credential.NONE, "q");
 
             ApiResponse reply = test.callAsync(execute.with(Consistency.STALE)).join();
 
@@ -118,7 +120,7 @@ class BlockingQueriesTest {
     void streamsLargeUncachedResponses() {
         try (var test = new TestServer()) {
             test.put("a", "x".repeat(200_000));
-            var streamed = ServerRequest.of(TxnEndpoint.READ)
+            var streamed = ServerRequest.of(TxnEndpoint.READ, Credential.NONE)
                     .withBody("{\"Ops\":[{\"KV\":{\"Verb\":\"get\",\"Key\":\"a\"}}]}".getBytes(UTF_8))
                     .streamed(true);
             ApiResponse reply = test.callAsync(streamed).join();
@@ -140,7 +142,7 @@ class BlockingQueriesTest {
                 var threads = Executors.newVirtualThreadPerTaskExecutor()) {
             for (int n = 0; n < cpus; n++) {
                 String name = "slow" + n;
-                var _ = threads.submit(() -> slow.read(ServerRequest.of(ROUTE, name)));
+                var _ = threads.submit(() -> slow.read(ServerRequest.of(ROUTE, Credential.NONE, name)));
             }
             try {
                 assertThat(threads.submit(() -> "x")).succeedsWithin(WAIT_TIMEOUT);
@@ -162,7 +164,7 @@ class BlockingQueriesTest {
             var started = new AtomicInteger();
             int clients = Runtime.getRuntime().availableProcessors();
             for (int n = 0; n < clients; n++) {
-                var read = ServerRequest.of(ROUTE, "slow").withClient("agent" + n + " 10.0.0.1");
+                var read = ServerRequest.of(ROUTE, Credential.NONE, "slow").withClient("agent" + n + " 10.0.0.1");
                 var _ = threads.submit(() -> {
                     started.incrementAndGet();
                     return slow.read(read);

@@ -37,6 +37,7 @@ import registry.common.net.IpAddresses;
 import registry.common.tls.TlsFile;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
+import registry.rpc.Credential;
 import registry.rpc.Datacenters;
 import registry.rpc.RemoteServer;
 import registry.rpc.RequestId;
@@ -46,7 +47,6 @@ import registry.rpc.RpcRoute;
 import registry.rpc.RpcTarget;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.rpc.WriteContext;
 import registry.rpc.transport.PeerConnection;
 import registry.rpc.transport.PeerDialer;
@@ -155,7 +155,9 @@ class LeaderForwarderTest {
     }
 
     private static ServerRequest get(String key, long index, Consistency consistency) {
-        return ServerRequest.of(KvEndpoint.GET, key).with(consistency).waiting(index, Duration.ofMinutes(5));
+        return ServerRequest.of(KvEndpoint.GET, Credential.NONE, key)
+                .with(consistency)
+                .waiting(index, Duration.ofMinutes(5));
     }
 
     private static RetryState within(int millis) {
@@ -318,7 +320,7 @@ class LeaderForwarderTest {
                 });
         assertThatThrownBy(() -> connectToFollower()
                         .send(
-                                ServerRequest.of(new RpcRoute.Unknown("No.Such", RpcRoute.Kind.WRITE))
+                                ServerRequest.of(new RpcRoute.Unknown("No.Such", RpcRoute.Kind.WRITE), Credential.NONE)
                                         .withBody(new byte[0]),
                                 within(0)))
                 .hasMessage("rpc: can't find method No.Such");
@@ -334,12 +336,13 @@ class LeaderForwarderTest {
         var transport = closeAfterTest(new Transport(() -> "", null));
         restartFollower(serve(strict.server, transport, "n3"));
         RpcTarget server = connectToFollower();
-        await().ignoreExceptions().until(() -> TokenContext.as("root", () -> write(server, set("a", "1"), 1000)));
+        ServerRequest put = TestServer.request(set("a", "1")).withToken("root");
+        await().ignoreExceptions().until(() -> isTrue(server.send(put, within(1000))));
         String accessorId = Json.tree(
                         strict.get("GET /v1/acl/token/self", "", "token=root").body())
                 .path("AccessorID")
                 .asText();
-        var delete = ServerRequest.of(TestRoutes.named("DELETE /v1/acl/token/"), accessorId);
+        var delete = ServerRequest.of(TestRoutes.named("DELETE /v1/acl/token/"), Credential.NONE, accessorId);
         assertThatThrownBy(() -> server.send(delete.withToken("root"), within(1000)))
                 .hasMessage("Deletion of the request's authorization token is not permitted");
         assertThatThrownBy(() -> write(server, set("a", "2"), 1000))
@@ -578,7 +581,8 @@ class LeaderForwarderTest {
         var former = new SlowServer();
         restartFollower(serve(former, closeAfterTest(new Transport(() -> "", null)), "n3"));
         String formerAddress = follower.leader;
-        var operation = new TestServer.Pending(() -> forwarder.call(ServerRequest.of(ServerRoutes.find(route))));
+        var operation = new TestServer.Pending(
+                () -> forwarder.call(ServerRequest.of(ServerRoutes.find(route), Credential.NONE)));
         var write = new TestServer.Pending(() -> forwarder.call(TestServer.request(set("a", ""))));
         await().until(() -> former.calls.get() == 2);
 

@@ -15,6 +15,7 @@ import registry.common.acl.CompiledPolicy;
 import registry.common.os.HeapMonitor;
 import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerRequest;
 import registry.server.TestServer;
@@ -115,7 +116,7 @@ class LostWakeupTest {
 
     /** Returns the response, or throws long before the query's wait time ends. */
     private ApiResponse query() {
-        ServerRequest request = ServerRequest.of(ROUTE).waiting(1, Duration.ofHours(1));
+        ServerRequest request = ServerRequest.of(ROUTE, Credential.NONE).waiting(1, Duration.ofHours(1));
         return TestServer.get(new TestServer.Pending(() -> reads.read(request)));
     }
 

@@ -34,12 +34,13 @@ import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.common.task.VirtualClock;
 import registry.rpc.ApiResponse;
+import registry.rpc.Consistency;
+import registry.rpc.Credential;
 import registry.rpc.Datacenters;
 import registry.rpc.RemoteServer;
 import registry.rpc.RetryState;
 import registry.rpc.RpcProtocols;
 import registry.rpc.ServerRequest;
-import registry.rpc.TokenContext;
 import registry.rpc.transport.PeerDialer;
 import registry.rpc.transport.Transport;
 import registry.server.ServerRoutes;
@@ -310,17 +311,10 @@ class RequestLimitsTest {
         for (String key : List.of(name, name + "2")) {
             replay(new KvOp.Write(new KvWrite(KvWrite.Verb.SET, key, new byte[600_000], 0, 0, null)));
         }
-        TokenContext.as("root", () -> {
-            byte[] archive = TestServer.get(
-                            test.callAsync(SnapshotEndpoint.save().streamed(false)))
-                    .body();
-            try {
-                new RestoreUploader(test.server).run(new ByteArrayInputStream(archive));
-            } catch (IOException e) {
-                throw new AssertionError(e);
-            }
-            return archive;
-        });
+        var root = new Credential.Token("root");
+        var save = ServerRequest.of(SnapshotEndpoint.SAVE, root).with(Consistency.CONSISTENT);
+        byte[] archive = TestServer.get(test.callAsync(save)).body();
+        new RestoreUploader(test.server, root).run(new ByteArrayInputStream(archive));
 
         assertThat(send(read("GET /v1/kv/", name, "raw")).body()).hasSize(600_000);
         assertThat(text(read("GET /v1/catalog/service/", name))).contains(name);

@@ -13,12 +13,13 @@ import registry.common.acl.CompiledPolicy;
 import registry.common.acl.DefaultPolicy;
 import registry.common.acl.ResolvedToken;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.kv.KvEndpoint;
 
 class ResponseCacheTest {
     private static ServerRequest request(String name, Map<String, List<String>> params) {
-        return ServerRequest.of(KvEndpoint.GET, name, params);
+        return ServerRequest.of(KvEndpoint.GET, Credential.NONE, name, params);
     }
 
     private static ApiResponse response(int bytes) {

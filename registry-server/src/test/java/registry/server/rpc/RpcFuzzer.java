@@ -15,6 +15,7 @@ import registry.common.acl.DefaultPolicy;
 import registry.common.task.Clock;
 import registry.common.task.VirtualClock;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.RemoteServer;
 import registry.rpc.RpcCodec;
 import registry.rpc.ServerRequest;
@@ -67,7 +68,7 @@ public final class RpcFuzzer {
                 "POST /v1/query",
                 "{\"Template\":{\"Type\":\"name_prefix_match\",\"Regexp\":\"(a)\"},\"Service\":{\"Service\":\"${match(1)}\"}}");
         addWrite("PUT /v1/acl/token", "{\"ExpirationTTL\":\"1h\",\"ServiceIdentities\":[{\"ServiceName\":\"s\"}]}");
-        add(ServerRequest.of(TxnEndpoint.READ)
+        add(ServerRequest.of(TxnEndpoint.READ, Credential.NONE)
                 .withBody(TXN.replace("set", "get").getBytes(UTF_8)));
         add(TestServer.query("GET /v1/health/service/", "s", 0, Duration.ZERO, "tag=t", "filter=Node.Node==n"));
         Corpus.add(RpcCodec.encodeResponse(ApiResponse.json(Json.write(true)).with("Header", "value")));
@@ -76,7 +77,7 @@ public final class RpcFuzzer {
     }
 
     private static void addWrite(String method, String body) throws IOException {
-        add(ServerRequest.of(TestRoutes.named(method), "k").withBody(body.getBytes(UTF_8)));
+        add(ServerRequest.of(TestRoutes.named(method), Credential.NONE, "k").withBody(body.getBytes(UTF_8)));
     }
 
     private static void add(ServerRequest request) throws IOException {

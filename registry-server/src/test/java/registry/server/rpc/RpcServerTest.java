@@ -23,6 +23,7 @@ import registry.api.json.Json;
 import registry.common.limit.ClientQuota;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
+import registry.rpc.Credential;
 import registry.rpc.Datacenters;
 import registry.rpc.RemoteServer;
 import registry.rpc.RetryState;
@@ -84,7 +85,7 @@ class RpcServerTest {
         leader.response.complete(ApiResponse.json(Json.write(true)));
         transport.serve(server.service("n1"));
         InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));
-        var read = ServerRequest.of(KvEndpoint.GET, "a");
+        var read = ServerRequest.of(KvEndpoint.GET, Credential.NONE, "a");
         var requests = List.of(write(1), read, read.with(Consistency.STALE), read.waiting(1, Duration.ofMinutes(1)));
         try (var client = new Transport(() -> "", null)) {
             PeerDialer peer = client.dial("", RpcProtocols.lanClient("c1", _ -> {}), () -> address, 100);
@@ -114,7 +115,7 @@ class RpcServerTest {
 
     @Test
     void chargesCanceledReadUntilItEnds() throws IOException {
-        assertChargedUntilEnd(server.reads, ServerRequest.of(KvEndpoint.GET, "a"));
+        assertChargedUntilEnd(server.reads, ServerRequest.of(KvEndpoint.GET, Credential.NONE, "a"));
     }
 
     @Test
@@ -170,8 +171,8 @@ class RpcServerTest {
             var remote = new RemoteServer("n1", peer, false);
             var retry = new RetryState(null, 7000, 7000, Duration.ZERO, System.nanoTime());
             for (int n = 0; n < 5_000; n++) {
-                Thread.startVirtualThread(
-                        new FutureTask<>(() -> remote.send(ServerRequest.of(KvEndpoint.GET, "a"), retry)));
+                Thread.startVirtualThread(new FutureTask<>(
+                        () -> remote.send(ServerRequest.of(KvEndpoint.GET, Credential.NONE, "a"), retry)));
             }
             await().until(() -> received.get() == 5_000);
             var isResponsive = new CompletableFuture<Boolean>();

@@ -27,6 +27,8 @@ import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.common.identity.MembershipView;
 import registry.rpc.ApiResponse;
+import registry.rpc.Consistency;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.RandomWrites;
 import registry.server.TestServer;
@@ -64,7 +66,8 @@ class RestoreUploaderTest {
     private static byte[] save(TestServer test) {
         var out = new ByteArrayOutputStream();
         try {
-            test.server.call(SnapshotEndpoint.save()).writeTo(out);
+            var save = ServerRequest.of(SnapshotEndpoint.SAVE, Credential.NONE).with(Consistency.CONSISTENT);
+            test.server.call(save.streamed(true)).writeTo(out);
         } catch (IOException | InterruptedException e) {
             throw new IllegalStateException(e);
         }
@@ -80,11 +83,11 @@ class RestoreUploaderTest {
     }
 
     private static void stage(TestServer test, String restore, int part, byte[] bytes) {
-        test.server.write(SnapshotEndpoint.STAGE, new RestoreOp.Stage(restore, part, bytes));
+        test.server.write(SnapshotEndpoint.STAGE, Credential.NONE, new RestoreOp.Stage(restore, part, bytes));
     }
 
     private static void commit(TestServer test, String restore, int parts) {
-        test.server.write(SnapshotEndpoint.COMMIT, new RestoreOp.Commit(restore, parts));
+        test.server.write(SnapshotEndpoint.COMMIT, Credential.NONE, new RestoreOp.Commit(restore, parts));
     }
 
     private static void restore(TestServer test, byte[] archive) {
@@ -173,7 +176,7 @@ class RestoreUploaderTest {
         if (cut < chunks.size()) {
             assertThatThrownBy(() -> commit(test, id, chunks.size())).isInstanceOf(ApiException.class);
             assertThat(responses(test)).isEqualTo(before);
-            test.server.write(SnapshotEndpoint.DROP, new RestoreOp.Drop(id));
+            test.server.write(SnapshotEndpoint.DROP, Credential.NONE, new RestoreOp.Drop(id));
             return false;
         }
         commit(test, id, chunks.size());

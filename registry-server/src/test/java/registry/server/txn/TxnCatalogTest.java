@@ -11,6 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.json.Json;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.TestServer;
 
@@ -137,7 +138,7 @@ class TxnCatalogTest {
     private JsonNode send(int expectedStatus, String ops) throws InterruptedException {
         byte[] body = ("{'Ops':[" + ops + "]}").replace('\'', '"').getBytes(UTF_8);
         var route = ops.contains("'get'") ? TxnEndpoint.READ : TxnEndpoint.APPLY;
-        var response = test.server.call(ServerRequest.of(route).withBody(body));
+        var response = test.server.call(ServerRequest.of(route, Credential.NONE).withBody(body));
         JsonNode result = Json.tree(response.body());
         assertThat(response.status()).as("%s: %s", ops, result).isEqualTo(expectedStatus);
         return result;

@@ -15,6 +15,7 @@ import registry.api.Session;
 import registry.api.TxnResult;
 import registry.api.TxnResult.Failure;
 import registry.api.json.Json;
+import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.TestServer;
 
@@ -29,7 +30,8 @@ class TxnEndpointTest {
     }
 
     private TxnResult apply(String... ops) {
-        var request = ServerRequest.of(TxnEndpoint.APPLY).withBody(json(ops).getBytes(UTF_8));
+        var request = ServerRequest.of(TxnEndpoint.APPLY, Credential.NONE)
+                .withBody(json(ops).getBytes(UTF_8));
         return Json.read(TestServer.write(test.server, request).getBytes(UTF_8), TxnResult.class);
     }
 

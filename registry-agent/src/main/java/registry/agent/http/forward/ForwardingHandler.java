@@ -21,7 +21,6 @@ import registry.common.net.IpAddresses;
 import registry.common.task.Clock;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
-import registry.rpc.Credential;
 import registry.rpc.Header;
 import registry.rpc.IgnoredParams;
 import registry.rpc.RouteFlag;
@@ -119,7 +118,7 @@ final class ForwardingHandler {
      * has.
      */
     ApiResponse forward(RpcRoute route, ApiRequest request) throws InterruptedException {
-        var forwarded = ServerRequest.of(route, request.rest(), paramsOf(route, request));
+        var forwarded = ServerRequest.of(route, request.credential(), request.rest(), paramsOf(route, request));
         String inBody = route.has(RouteFlag.BODY_DATACENTER)
                 ? RequestBodyDecoder.read(request.body(), ForwardingHandler::datacenterOf)
                 : "";
@@ -165,7 +164,7 @@ final class ForwardingHandler {
         boolean discovery = route.has(RouteFlag.DISCOVERY);
         ReadOptions options = ReadOptions.of(request, config.queries(), discovery);
         String datacenter = RequestTarget.datacenter(request);
-        var serverRequest = ServerRequest.of(route, new Credential.Token(request.token()), r -> {
+        var serverRequest = ServerRequest.of(route, request.credential(), r -> {
             r.name = request.rest();
             r.params = paramsOf(route, request);
             r.consistency = options.consistency();

@@ -44,8 +44,7 @@ record HealthSummaryRoutes(ForwardingHandler forwarder) {
         if (request.pretty()) {
             params.put(ServerRequest.PRETTY_PARAM, List.of(""));
         }
-        var query = ServerRequest.of(HealthSummaryEndpoint.SUMMARY, "", params)
-                .withToken(request.token())
+        var query = ServerRequest.of(HealthSummaryEndpoint.SUMMARY, request.credential(), "", params)
                 .withClient(request.clientNetwork());
         ServerClient servers = forwarder.servers(request);
 

@@ -65,9 +65,11 @@ record OperatorRoutes(
     private RouteHandler status(Function<ServerClient, Object> localView, RpcRoute route) {
         return request -> {
             ServerClient servers = forwarder.servers(request);
-            return servers == serverClient
-                    ? ApiResponse.json(request, localView.apply(servers))
-                    : ApiResponse.json(servers.call(ServerRequest.of(route)).body());
+            if (servers == serverClient) {
+                return ApiResponse.json(request, localView.apply(servers));
+            }
+            var query = ServerRequest.of(route, request.credential());
+            return ApiResponse.json(servers.call(query).body());
         };
     }
 

@@ -58,7 +58,7 @@ final class SnapshotRoutes {
 
     private ApiResponse save(ApiRequest request) throws InterruptedException {
         boolean stale = request.query().has("stale");
-        var save = ServerRequest.of(SnapshotEndpoint.SAVE)
+        var save = ServerRequest.of(SnapshotEndpoint.SAVE, request.credential())
                 .with(stale ? Consistency.STALE : Consistency.CONSISTENT)
                 .streamed(true);
         ApiResponse response = forwarder.servers(request).call(save);
@@ -66,7 +66,7 @@ final class SnapshotRoutes {
     }
 
     private ApiResponse restore(ApiRequest request) throws IOException {
-        var restore = new RestoreUploader(forwarder.servers(request));
+        var restore = new RestoreUploader(forwarder.servers(request), request.credential());
         // Nothing is staged yet, so drop() serves only as a permission check. It denies an
         // unauthorized client before that client uploads the archive.
         restore.drop();

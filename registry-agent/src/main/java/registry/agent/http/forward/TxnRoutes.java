@@ -33,10 +33,9 @@ record TxnRoutes(ForwardingHandler forwarder, AgentConfig config) {
         RpcRoute route = txn.writes() ? TxnEndpoint.APPLY : TxnEndpoint.READ;
         Map<String, List<String>> params =
                 request.pretty() ? Map.of(ServerRequest.PRETTY_PARAM, List.of("")) : Map.of();
-        var serverRequest = ServerRequest.of(route, "", params)
+        var serverRequest = ServerRequest.of(route, request.credential(), "", params)
                 .withBody(Json.write(txn))
                 .with(options.consistency())
-                .withToken(request.token())
                 .withClient(request.clientNetwork())
                 .streamed(true);
         return forwarder.servers(request).call(serverRequest);

@@ -228,9 +228,9 @@ record AgentRoutes(AgentConfig config, ServerClient servers, Membership membersh
     }
 
     private boolean removeProtectedNode(ApiRequest request, boolean hasFailed) throws InterruptedException {
-        var removal = ServerRequest.of(
-                AgentNodeEndpoint.FORCE_LEAVE, request.rest(), hasFailed ? Map.of("failed", List.of("")) : Map.of());
-        return Json.read(servers.call(removal.withToken(request.token())).body(), Boolean.class);
+        Map<String, List<String>> params = hasFailed ? Map.of("failed", List.of("")) : Map.of();
+        var removal = ServerRequest.of(AgentNodeEndpoint.FORCE_LEAVE, request.credential(), request.rest(), params);
+        return Json.read(servers.call(removal).body(), Boolean.class);
     }
 
     /** Parses the required {@code enable} parameter of the maintenance endpoints. */

@@ -33,14 +33,14 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens, LocalStat
         table.with(RequiredPermission.SERVERS).add("GET", "/v1/acl/denials", this::denials);
     }
 
-    private byte[] query(RpcRoute route) throws InterruptedException {
-        return serverClient.call(ServerRequest.of(route)).body();
+    private byte[] query(RpcRoute route, ApiRequest request) throws InterruptedException {
+        return serverClient.call(ServerRequest.of(route, request.credential())).body();
     }
 
     private ApiResponse set(ApiRequest request) throws InterruptedException {
         // This query only checks that ACLs are enabled. If they are disabled, it throws an
         // exception that rejects the request.
-        query(AclEndpoint.GRANT);
+        query(AclEndpoint.GRANT, request);
         AgentTokenType type = AgentTokenType.of(request.rest()).orElse(null);
         if (type == null) {
             return ApiResponse.text(404, "Token \"%s\" is unknown".formatted(request.rest()));
@@ -62,7 +62,8 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens, LocalStat
      */
     private ApiResponse denials(ApiRequest request) throws InterruptedException {
         var all = new LinkedHashMap<List<String>, AclDenial>();
-        Stream.concat(Stream.of(Json.read(query(AclEndpoint.DENIALS), AclDenial[].class)), AclDenials.all().stream())
+        AclDenial[] onLeader = Json.read(query(AclEndpoint.DENIALS, request), AclDenial[].class);
+        Stream.concat(Stream.of(onLeader), AclDenials.all().stream())
                 .forEach(denial -> all.putIfAbsent(List.of(denial.accessorId(), denial.rule()), denial));
         return ApiResponse.json(request, all.values());
     }

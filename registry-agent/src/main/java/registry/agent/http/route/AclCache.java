@@ -39,6 +39,7 @@ import registry.common.limit.MemoryBudget;
 import registry.common.task.Clock;
 import registry.common.task.QueryCursor;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.RequestLimits;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -177,8 +178,8 @@ public final class AclCache implements AutoCloseable {
     }
 
     private ApiResponse read(String secret, long index) throws InterruptedException {
-        return serverClient.call(
-                ServerRequest.of(AclEndpoint.GRANT).withToken(secret).waiting(index, REFRESH_WAIT_TIME));
+        return serverClient.call(ServerRequest.of(AclEndpoint.GRANT, new Credential.Token(secret))
+                .waiting(index, REFRESH_WAIT_TIME));
     }
 
     /**

@@ -15,6 +15,7 @@ import registry.common.filter.Filter;
 import registry.common.limit.ClientKey;
 import registry.common.limit.ExpensiveWork;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.RouteFlag;
 import registry.rpc.StreamingBody;
 
@@ -59,6 +60,11 @@ public record ApiRequest(
 
     public ApiRequest withUpload(InputStream in) {
         return with(body, in);
+    }
+
+    /** Returns the credential for server requests that are sent on behalf of the client. */
+    public Credential credential() {
+        return new Credential.Token(token);
     }
 
     /** Returns the client's {@link ClientKey} for per-client quotas, or an empty string if it has no address. */
