@@ -77,6 +77,12 @@ final class DeploymentGuideIT {
             register(client, revoked.path("SecretID").asText());
             server.send("DELETE", "/v1/acl/token/" + revoked.path("AccessorID").asText(), "");
             assertNotRestarted(client, "does not show the drain");
+            // The catalog does not learn that the rejected instance has failed.
+            second.isHealthy = false;
+            eventually().until(() -> client.get("/v1/agent/checks").text().contains("critical"));
+            eventually().until(() -> server.get("/v1/health/summary").text().contains("registration_failed"));
+            assertThat(isPassing(client)).isTrue();
+            assertNotRestarted(server, "no other passing instance");
 
             site.cluster.node("s2").kill();
             eventually().until(() -> !server.get("/v1/status/leader").text().contains(":8300"));
@@ -184,7 +190,8 @@ final class DeploymentGuideIT {
         Files.writeString(directory.resolve("deploy.sh"), operator.localize(host, script));
         Path arguments = Files.writeString(directory.resolve("arguments"), "");
         restarts.clear();
-        Launcher.Result result = operator.trySh(host, "sh deploy.sh");
+        // A proxy must not receive the token, so the script has to work with a dead one.
+        Launcher.Result result = operator.trySh(host, "http_proxy=127.0.0.1:1 no_proxy= NO_PROXY= sh deploy.sh");
         assertThat(arguments).content().isNotEmpty().doesNotContain(token);
         return result;
     }
