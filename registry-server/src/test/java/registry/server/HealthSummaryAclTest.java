@@ -132,6 +132,18 @@ class HealthSummaryAclTest {
         }
     }
 
+    @ParameterizedTest
+    @CsvSource({"service, Billing", "service_prefix, Bill"})
+    void hidesUnregisteredInstanceFromTokenWithDenyRule(String resource, String name) {
+        var metadata = Map.of(MembershipView.REJECTED_SERVICE_PREFIX + "billing-1", "no");
+        test.members.put("node2", "10.0.0.1", 0, MembershipView.State.ALIVE, "", metadata);
+
+        assertThat(summary("")).contains("billing-1");
+        assertThat(summary("%s \"%s\" { policy = \"deny\" }".formatted(resource, name)))
+                .doesNotContain("billing-1")
+                .contains("\"Complete\":false");
+    }
+
     /** Gossip has the instance's ID in lowercase, and at most 200 characters of it. */
     @ParameterizedTest
     @CsvSource({"node3, Blue, 1", "node3, Blue, 60", "node2, Billing, 1"})

@@ -111,6 +111,19 @@ final class UiProblemsIT {
     }
 
     @Test
+    void serviceIsNotPassingWhileItsRegistrationIsRejected() throws Exception {
+        agent.put("/v1/agent/service/register", "{\"Name\": \"ledger\"}");
+        var problems = List.of(Problem.of(Kind.REGISTRATION_FAILED, State.DEGRADED, "", "Rejected", "denied")
+                .withServices(List.of("ledger")));
+        var state = new ServiceState("ledger", State.DEGRADED, "degraded", "", null, 1, 1, List.of(), List.of());
+        replaceSummary(summary(true, problems).set("ServiceStates", Json.tree(Json.write(List.of(state)))));
+
+        assertCards("#/services/ledger", problems);
+        browser.awaitText("h1 .status", "Warning");
+        agent.put("/v1/agent/service/deregister/ledger", "");
+    }
+
+    @Test
     void claimsThatNoLoadBalancerReportsOnlyAfterLoadingTheReports() {
         browser.click("header a", "Sessions");
         browser.awaitText("h1", "Sessions");

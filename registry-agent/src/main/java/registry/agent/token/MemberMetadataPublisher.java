@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import registry.common.identity.MembershipView;
 import registry.server.acl.StateTokenResolver;
 
 /** The only writer of this node's gossiped metadata. It merges the entries of the agent's components. */
@@ -66,9 +67,9 @@ public final class MemberMetadataPublisher {
 
     /**
      * Replaces the entries of this node's gossiped metadata whose keys start with {@code prefix}, and publishes the
-     * result. Only four entries of {@code metadata} are used, and those that are already published take precedence. The
-     * empty key, which stands for the node itself, is used in addition. Their keys and values are truncated to 200
-     * characters, and the prefix is prepended to each key.
+     * result. Only {@link MembershipView#MAX_REPORTS} entries of {@code metadata} are used, and those that are already
+     * published take precedence. The empty key, which stands for the node itself, is used in addition. Their keys and
+     * values are truncated to 200 characters, and the prefix is prepended to each key.
      */
     public synchronized void announce(String prefix, Map<String, String> metadata) {
         Map<String, String> entries = new TreeMap<>();
@@ -77,7 +78,7 @@ public final class MemberMetadataPublisher {
         List<String> selected = entries.keySet().stream()
                 .filter(key -> !key.equals(prefix))
                 .sorted(Comparator.comparing(key -> !published.contains(key)))
-                .limit(4)
+                .limit(MembershipView.MAX_REPORTS)
                 .toList();
         entries.keySet().removeIf(key -> !key.equals(prefix) && !selected.contains(key));
         agentMetadata.keySet().removeIf(key -> key.startsWith(prefix));

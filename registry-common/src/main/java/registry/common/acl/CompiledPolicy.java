@@ -138,6 +138,16 @@ public final class CompiledPolicy {
                 .anyUnderPrefix(permission.name(), rule -> rule.access().includes(permission.access()));
     }
 
+    /** Returns whether an enforced rule denies a particular name or nonempty prefix of a resource. */
+    public boolean hidesSome(Resource resource) {
+        return !isWarnMode()
+                && rulesFor(resource)
+                        .anyUnderPrefix(
+                                "",
+                                rule -> rule.access() == AccessLevel.DENY
+                                        && !rule.name().isEmpty());
+    }
+
     /**
      * Returns whether warn mode allows a request that lacks a permission, and if so, records the missing permission.
      * Warn mode never allows ACL management. If it did, any caller could create a token whose permissions would remain

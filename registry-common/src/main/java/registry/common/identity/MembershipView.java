@@ -14,6 +14,9 @@ public interface MembershipView {
      */
     String REJECTED_SERVICE_PREFIX = "refused:";
 
+    /** The number of rejected services, and of warnings, that a member reports at most. */
+    int MAX_REPORTS = 4;
+
     /** The prefix of the metadata keys that carry operator warnings about a member's host. */
     String WARNING = "warning:";
 

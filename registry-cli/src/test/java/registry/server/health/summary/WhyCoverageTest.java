@@ -193,6 +193,29 @@ class WhyCoverageTest {
         assertThat(why("web").out()).startsWith("web is healthy").doesNotContain("Failed");
     }
 
+    /** Gossip does not say whether a member has more rejections than it reports. */
+    @ParameterizedTest
+    @CsvSource({
+        "ALIVE, 3, 0, shop is healthy",
+        "ALIVE, 4, 1, for services shop and web on app2",
+        "FAILED, 4, 0, shop is healthy"
+    })
+    void doesNotCallServiceHealthyIfItsRejectionMayBeUnreported(
+            MembershipView.State memberState, int rejections, int code, String text) {
+        var metadata = new TreeMap<>(Map.of(REJECTED, "denied"));
+        for (int i = 0; i < rejections; i++) {
+            metadata.put(REJECTED + "other-" + i, "denied");
+        }
+        members.add(member("app2", memberState, metadata));
+
+        CommandLine.Result result = why("shop");
+        assertThat(result.out()).contains(text);
+        assertThat(result.code()).isEqualTo(code);
+        assertThat(summary("").problems().stream().flatMap(each -> each.symptoms().stream()))
+                .as("only the reported rejections cause notifications")
+                .hasSize(metadata.size());
+    }
+
     private CommandLine.Result why(String argument) {
         String service = argument.startsWith("-") ? "" : argument;
         String request = "GET /v1/health/summary" + (service.isEmpty() ? "" : "?service=" + service);

@@ -183,7 +183,7 @@ final class HealthEvaluator {
                 .map(unreachable::backdate)
                 .sorted(Comparator.comparing(ServiceState::state))
                 .toList();
-        boolean complete = !state.hasHidden();
+        boolean complete = !state.hasHidden() && rejections.isComplete();
         HealthSummary.State worst =
                 problems.isEmpty() ? HEALTHY : problems.getFirst().state();
         return new HealthSummary(

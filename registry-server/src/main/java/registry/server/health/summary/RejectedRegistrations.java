@@ -9,8 +9,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.ErrorTexts;
 import registry.api.HealthSummary.Advice;
@@ -30,7 +32,7 @@ import registry.server.state.State;
 
 /** The registrations that the servers reject, as agents report them through gossip. */
 final class RejectedRegistrations {
-    static final RejectedRegistrations NONE = new RejectedRegistrations(List.of());
+    static final RejectedRegistrations NONE = new RejectedRegistrations(List.of(), List.of(), true);
 
     /** The length at which agents truncate an instance ID in gossip. */
     private static final int MAX_ID_LENGTH = 200;
@@ -40,8 +42,15 @@ final class RejectedRegistrations {
 
     private final List<Rejection> rejections;
 
-    private RejectedRegistrations(List<Rejection> rejections) {
+    /** The problems of the members that may have more rejections than they can report. */
+    private final List<Problem> unreported;
+
+    private final boolean isComplete;
+
+    private RejectedRegistrations(List<Rejection> rejections, List<Problem> unreported, boolean isComplete) {
         this.rejections = rejections;
+        this.unreported = unreported;
+        this.isComplete = isComplete;
     }
 
     /**
@@ -52,23 +61,78 @@ final class RejectedRegistrations {
      */
     static RejectedRegistrations of(List<Peer> members, State catalog, Authorizer caller) {
         List<Rejection> readable = new ArrayList<>();
+        List<Problem> unreported = new ArrayList<>();
+        int total = 0;
         for (Peer member : MemberFindings.present(members)) {
-            member.metadata().forEach((key, reason) -> {
-                if (key.startsWith(MembershipView.REJECTED_SERVICE_PREFIX)
-                        && caller.allows(Permission.read(Resource.NODE, member.name()))) {
-                    String id = key.substring(MembershipView.REJECTED_SERVICE_PREFIX.length());
-                    String service = id.isEmpty() ? "" : serviceName(catalog, member.name(), id);
-                    if (id.isEmpty() || caller.allows(Permission.read(Resource.SERVICE, service))) {
-                        readable.add(new Rejection(member, id, service, reason));
-                    }
-                }
-            });
+            Map<String, String> reasons = reasonsById(member);
+            total += reasons.size();
+            if (!reasons.isEmpty() && caller.allows(Permission.read(Resource.NODE, member.name()))) {
+                reasons.forEach((id, reason) -> readableName(catalog, member.name(), id, caller)
+                        .ifPresent(service -> readable.add(new Rejection(member, id, service, reason))));
+                unreported(member, reasons.keySet(), catalog, caller).ifPresent(unreported::add);
+            }
         }
-        return new RejectedRegistrations(readable);
+        return new RejectedRegistrations(readable, unreported, readable.size() == total);
     }
 
-    /** Returns the service of an instance, or its ID if the instance is not in the catalog. */
-    private static String serviceName(State catalog, String node, String id) {
+    /** Returns false if a rejection is hidden from the caller. */
+    boolean isComplete() {
+        return isComplete;
+    }
+
+    /** Returns a problem for the other services of a live member that cannot report another rejection. */
+    private static Optional<Problem> unreported(Peer member, Set<String> ids, State catalog, Authorizer caller) {
+        long reported = ids.stream().filter(id -> !id.isEmpty()).count();
+        if (reported < MembershipView.MAX_REPORTS || member.state() != MembershipView.State.ALIVE) {
+            return Optional.empty();
+        }
+        String node = member.name();
+        List<String> services = CatalogTable.instancesOn(catalog, node).stream()
+                .filter(instance -> !ids.contains(instance.id()))
+                .map(instance -> instance.service().service())
+                .filter(service -> caller.allows(Permission.read(Resource.SERVICE, service)))
+                .distinct()
+                .toList();
+        if (services.isEmpty()) {
+            return Optional.empty();
+        }
+        String title = "The catalog may be out of date for " + describe("service", services) + " on " + node;
+        return Optional.of(Problem.of(Kind.REGISTRATION_FAILED, DEGRADED, "", title, "")
+                .withId("registration_unconfirmed:" + node)
+                .withAdvice(List.of(HealthMessages.systemdAdvice(
+                        "Look for rejected registrations in the agent's log on " + node,
+                        HealthMessages.SHOW_AGENT_LOG)))
+                .withServices(services)
+                .withNodes(List.of(node))
+                // The reported rejections already cause a notification.
+                .withSymptoms(List.of()));
+    }
+
+    private static Map<String, String> reasonsById(Peer member) {
+        Map<String, String> reasons = new TreeMap<>();
+        member.metadata().forEach((key, reason) -> {
+            if (key.startsWith(MembershipView.REJECTED_SERVICE_PREFIX)) {
+                reasons.put(key.substring(MembershipView.REJECTED_SERVICE_PREFIX.length()), reason);
+            }
+        });
+        return reasons;
+    }
+
+    /**
+     * Returns the service of an instance, or its ID if the instance is not in the catalog. Returns empty if the caller
+     * may not see it.
+     */
+    private static Optional<String> readableName(State catalog, String node, String id, Authorizer caller) {
+        if (id.isEmpty()) {
+            return Optional.of("");
+        }
+        return serviceName(catalog, node, id)
+                // An unknown instance, such as billing-1, could belong to a service that a rule hides.
+                .or(() -> caller.rules().hidesSome(Resource.SERVICE) ? Optional.empty() : Optional.of(id))
+                .filter(name -> caller.allows(Permission.read(Resource.SERVICE, name)));
+    }
+
+    private static Optional<String> serviceName(State catalog, String node, String id) {
         return Optional.ofNullable(CatalogTable.instance(catalog, node, id))
                 .or(() -> CatalogTable.instancesOn(catalog, node).stream()
                         .filter(each ->
@@ -76,16 +140,16 @@ final class RejectedRegistrations {
                         .findFirst())
                 // Gossip has the ID in lowercase, but ACL rules are case-sensitive.
                 .or(() -> CatalogTable.instancesOf(catalog, id).stream().findFirst())
-                .map(instance -> instance.service().service())
-                .orElse(id);
+                .map(instance -> instance.service().service());
     }
 
-    /** Returns one problem for each instance ID and reason. */
+    /** Returns one problem for each instance ID and reason, followed by those for unreported rejections. */
     List<Problem> problems() {
         Map<List<String>, List<Rejection>> groups = rejections.stream()
                 .collect(Collectors.groupingBy(
                         each -> List.of(each.instanceId(), each.reason()), LinkedHashMap::new, Collectors.toList()));
-        return groups.values().stream().map(RejectedRegistrations::problem).toList();
+        return Stream.concat(groups.values().stream().map(RejectedRegistrations::problem), unreported.stream())
+                .toList();
     }
 
     private static Problem problem(List<Rejection> group) {
@@ -129,13 +193,22 @@ final class RejectedRegistrations {
         services.forEach(each -> states.put(Keys.fold(each.health().name()), each.health()));
         for (Rejection each : rejections) {
             if (!each.service().isEmpty() && each.member().state() == MembershipView.State.ALIVE) {
-                states.compute(Keys.fold(each.service()), (_, state) -> degrade(each.service(), state));
+                states.compute(
+                        Keys.fold(each.service()),
+                        (_, state) -> degrade(
+                                each.service(), state, "a registration was rejected, so the catalog is out of date"));
+            }
+        }
+        for (Problem problem : unreported) {
+            for (String service : problem.services()) {
+                states.computeIfPresent(
+                        Keys.fold(service), (_, state) -> degrade(service, state, "the catalog may be out of date"));
             }
         }
         return states.values();
     }
 
-    private static ServiceState degrade(String service, @Nullable ServiceState state) {
+    private static ServiceState degrade(String service, @Nullable ServiceState state, String detail) {
         if (state != null && state.state() != HEALTHY) {
             return state;
         }
@@ -143,7 +216,7 @@ final class RejectedRegistrations {
                 service,
                 DEGRADED,
                 /* title= */ HealthMessages.describeState(List.of(service), DEGRADED),
-                /* detail= */ "a registration was rejected, so the catalog is out of date",
+                detail,
                 /* since= */ null,
                 state == null ? 0 : state.healthy(),
                 state == null ? 0 : state.instances(),
