@@ -81,7 +81,7 @@ final class Gzip {
         }
 
         @Override
-        public void write(byte[] bytes, int from, int length) throws IOException {
+        public synchronized void write(byte[] bytes, int from, int length) throws IOException {
             for (int start = from; start < from + length; start += SLICE_BYTES) {
                 int count = Math.min(SLICE_BYTES, from + length - start);
                 // Copies of one random value look random too, so the search must have failed first.
