@@ -161,6 +161,7 @@ soak-integration: test-programs build
 	@# One class runs at a time, because the load of one would make another miss its deadlines. Each class
 	@# needs its own JVM for that, or JUnit would run those with @Execution(CONCURRENT) beside the others.
 	@$(MVN) -pl it-tests,test-kit -am verify -DskipUnitTests $(NO_UNIT_TESTS) -Dit.forks=1 -DreuseForks=false $(SOAK) $(IT)
+	@$(if $(T),:,BENCH_ROUNDS=1 BENCH_PROGRAMS=registry dev/bench/bench.py)
 	@$(if $(T),:,dev/bench/bench-site.py --short)
 
 fuzz: build ## fuzz the decoders with Jazzer; part of soak

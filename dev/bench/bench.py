@@ -73,7 +73,7 @@ def measure(program, network, directory):
     yield 'first response of a server, s', first_response(program, network, directory)
     yield '… its CPU, s', exited_children_cpu() - before
     begin = time.monotonic()
-    side = random_calls.Side(program, network, directory, True)
+    side = random_calls.Side(program, network, directory, client=True, is_consul=program.endswith('consul'))
     try:
         yield 'server and client agent, start, s', time.monotonic() - begin
         yield '… CPU of both, s', cpu(side)
