@@ -3,10 +3,10 @@ package registry.agent;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.SortedMap;
@@ -218,6 +218,9 @@ public final class Agent implements AgentControl, AutoCloseable {
         AgentLog.configure(loaded.config().log());
         loaded.warnings().forEach(warning -> log.warn("{}", warning));
         loaded.errors().forEach(error -> log.error("{}", error));
+        if (storage.directory.temporary()) {
+            log.info("keeping data in a temporary directory: path={}", storage.directory.path());
+        }
     }
 
     /** Starts the cluster components and the listeners, and then the local services and checks. */
@@ -246,7 +249,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         if (configWatcher != null) {
             closer.register(configWatcher).start();
         }
-        if (config.node().dataDir() != null) {
+        if (!config.node().devMode()) {
             ConnectivityCheck connectivity = cluster.membership.connectivity();
             HostMonitor monitor = closer.register(new HostMonitor(
                     storage.directory.path(),
@@ -272,7 +275,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         log.info(
                 "agent started: node={} data_dir={}",
                 config.node().name(),
-                Objects.toString(config.node().dataDir(), "none"));
+                config.node().devMode() ? "none" : storage.directory.path());
         readiness.onStarted();
         if (config.ui().enabled() && api != null) {
             log.info("web UI available: url={}/ui/", api.address());
@@ -435,6 +438,11 @@ public final class Agent implements AgentControl, AutoCloseable {
     @Override
     public AgentTokens tokens() {
         return storage.tokens;
+    }
+
+    @Override
+    public Path dataDir() {
+        return storage.directory.path();
     }
 
     @Override

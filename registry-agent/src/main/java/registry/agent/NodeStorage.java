@@ -1,9 +1,15 @@
 package registry.agent;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.agent.datadir.ConsulMigration;
 import registry.agent.datadir.DataDirResolver;
@@ -28,6 +34,8 @@ import registry.server.storage.NodeStore;
  * and, on a server, the Raft log.
  */
 final class NodeStorage {
+    private static final Logger log = LoggerFactory.getLogger(NodeStorage.class);
+
     private final AgentConfig config;
     private final GossipMetrics gossipMetrics;
     final DataDirResolver directory;
@@ -63,7 +71,6 @@ final class NodeStorage {
         // This comes first, because an opened directory no longer looks like Consul's.
         migration = ConsulMigration.begin(directory.path());
         DataDirectory locked = closer.register(DataDirectory.open(directory.path()));
-        // The file is written and deleted under the lock, so a second agent cannot change it.
         writePidFile(config.process().pidFile(), closer);
         tokens = new AgentTokens(directory.path(), config.acl().tokens());
         keyring = Keyring.of(config.gossip().security(), directory.persistentFile("serf/local.keyring"));
@@ -85,11 +92,22 @@ final class NodeStorage {
         node = config.catalogNode(database.nodeId);
     }
 
-    private static void writePidFile(@Nullable Path file, Closer closer) throws IOException {
-        if (file != null) {
-            Files.writeString(file, ProcessHandle.current().pid() + "\n");
-            closer.register(() -> Files.deleteIfExists(file));
+    /**
+     * Writes the PID file. The lock of the data directory keeps a second agent from changing it. An agent with
+     * {@code -dev} does not take that lock, so the file has a lock of its own.
+     */
+    private void writePidFile(@Nullable Path file, Closer closer) throws IOException {
+        if (file == null) {
+            return;
         }
+        FileChannel channel =
+                closer.register(FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE));
+        if (channel.tryLock() == null && config.node().devMode()) {
+            log.warn("not writing pid_file, because it belongs to a running agent: path={}", file);
+            return;
+        }
+        channel.truncate(0).write(US_ASCII.encode(ProcessHandle.current().pid() + "\n"));
+        closer.register(() -> Files.deleteIfExists(file));
     }
 
     private record Database(

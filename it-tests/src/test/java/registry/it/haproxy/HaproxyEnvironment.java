@@ -261,7 +261,7 @@ public final class HaproxyEnvironment implements AutoCloseable {
     }
 
     /** Stops {@code registry-haproxy} with SIGTERM and waits until it has exited. */
-    void stopRegistryHaproxy() {
+    public void stopRegistryHaproxy() {
         registryHaproxy.destroy();
         registryHaproxy.onExit().join();
     }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,9 +17,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
 import registry.it.fixture.AgentProcess;
+import registry.it.fixture.Cluster;
 import registry.it.fixture.Launcher;
-import registry.test.Agent;
-import registry.test.TestCluster;
+import registry.it.fixture.Node;
 
 /** Tests the periodic snapshots that servers save when {@code snapshot_agent} is configured. */
 final class SnapshotAgentIT {
@@ -77,28 +78,43 @@ final class SnapshotAgentIT {
 
     @Test
     void savesSnapshotsWithoutTokenUntilQuorumIsLost() throws Exception {
-        Path config = dir.resolve("agent.hcl");
-        Files.writeString(config, """
-                leave_on_terminate = true
-                acl { enabled = true, default_policy = "deny" }
-                snapshot_agent {
-                  snapshot { interval = "1s" }
-                  local_storage { path = "%s" }
-                }
-                """.formatted(dir.resolve("saved")));
-        try (TestCluster cluster =
-                TestCluster.of(3, "-clients=0", "-config=" + config).start()) {
+        String token = "management-secret";
+        try (Cluster cluster = Cluster.of(3)
+                .onLoopback()
+                .with("encrypt", Cluster.GOSSIP_KEY)
+                .with(
+                        "acl",
+                        Map.of(
+                                "enabled",
+                                true,
+                                "default_policy",
+                                "deny",
+                                "tokens",
+                                Map.of("initial_management", token)))
+                .with(
+                        "snapshot_agent",
+                        Map.of(
+                                "snapshot", Map.of("interval", "1s"),
+                                "local_storage",
+                                        Map.of("path", dir.resolve("saved").toString())))
+                .token(token)
+                .start()) {
             awaitNewerSnapshot(dir);
+            Awaitility.await().until(() -> voterCount(cluster.node("s1")) == 3);
 
             // Only the live server whose name sorts first saves snapshots. When that server
             // leaves, the next one must take over.
-            cluster.agent("s1").stop();
-            Agent owner = cluster.agent("s2");
-            Agent leader = cluster.agent("s3");
-            if (!cluster.awaitLeader().name().equals(leader.name())) {
-                cluster.transferLeader(leader);
-            }
-            cluster.putKey("acknowledged-key", "value");
+            cluster.node("s1").put("/v1/agent/leave", "");
+            cluster.node("s1").agent().awaitExit(WAIT_TIMEOUT);
+            Node owner = cluster.node("s2");
+            Node leader = cluster.node("s3");
+            Awaitility.await().until(() -> {
+                if (cluster.awaitLeader().equals(owner)) {
+                    owner.send("POST", "/v1/operator/raft/transfer-leader", "");
+                }
+                return cluster.awaitLeader().equals(leader);
+            });
+            leader.put("/v1/kv/acknowledged-key", "value");
             // The first snapshot may have started before the write.
             awaitNewerSnapshot(savedSnapshots().getLast());
             awaitNewerSnapshot(savedSnapshots().getLast());
@@ -106,20 +122,26 @@ final class SnapshotAgentIT {
                     new GZIPInputStream(Files.newInputStream(savedSnapshots().getLast()))) {
                 assertThat(new String(archive.readAllBytes(), ISO_8859_1)).contains("acknowledged-key");
             }
-            try (var anonymous = new RegistryClient(owner.http(), null)) {
+            try (var anonymous = new RegistryClient(owner.client().agent(), null)) {
                 assertThat(anonymous.get("/v1/snapshot?stale", WAIT_TIMEOUT).status())
                         .isEqualTo(403);
             }
 
             leader.kill();
-            awaitUnconfirmedAttempt(owner);
+            awaitUnconfirmedAttempt(owner.agent());
             List<Path> kept = savedSnapshots();
-            awaitUnconfirmedAttempt(owner);
+            awaitUnconfirmedAttempt(owner.agent());
             assertThat(savedSnapshots()).isNotEmpty().isEqualTo(kept);
         }
     }
 
-    private static void awaitUnconfirmedAttempt(Agent server) {
+    private static long voterCount(Node server) throws Exception {
+        return server.getJson("/v1/operator/raft/configuration").findValues("Voter").stream()
+                .filter(JsonNode::asBoolean)
+                .count();
+    }
+
+    private static void awaitUnconfirmedAttempt(AgentProcess server) {
         int offset = server.log().length();
         Awaitility.await().until(() -> server.log().substring(offset).contains("no leader has confirmed"));
     }

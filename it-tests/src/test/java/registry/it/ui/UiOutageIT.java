@@ -12,16 +12,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Browser;
+import registry.it.fixture.Cluster;
+import registry.it.fixture.Node;
 import registry.test.Agent;
 import registry.test.TestCluster;
 
 /** Tests that the pages of the web UI agree with each other while servers fail. */
 final class UiOutageIT {
-    private static final String CONFIG = """
-            ui_config { enabled = true }
-            acl { enabled = true, default_policy = "deny" }
-            snapshot_agent { command = "true" }
-            """;
+    private static final String TOKEN = "management-secret";
 
     @TempDir
     private Path dir;
@@ -33,14 +31,22 @@ final class UiOutageIT {
     @Test
     void pagesAgreeWhileServersFailOneByOne() throws Exception {
         Browser.assumeInstalled();
-        Path config = Files.writeString(dir.resolve("agent.hcl"), CONFIG);
-        try (TestCluster cluster =
-                        TestCluster.of(3, "-clients=0", "-config=" + config).start();
+        Map<String, ?> acl =
+                Map.of("enabled", true, "default_policy", "deny", "tokens", Map.of("initial_management", TOKEN));
+        try (Cluster cluster = Cluster.of(3)
+                        .onLoopback()
+                        .with("ui_config", Map.of("enabled", true))
+                        .with("encrypt", Cluster.GOSSIP_KEY)
+                        .with("acl", acl)
+                        .with("snapshot_agent", Map.of("command", "true"))
+                        .token(TOKEN)
+                        .start();
                 var browser = new Browser(profile)) {
-            Agent survivor = cluster.agent("s1");
-            survivor.registerService("web", 80);
-            browser.open(survivor.http() + "/ui/");
-            browser.fill(".sign-in input", cluster.token());
+            Node survivor = cluster.node("s1");
+            survivor.put("/v1/agent/service/register", "{\"Name\": \"web\", \"Port\": 80}");
+            await().until(() -> !survivor.getJson("/v1/catalog/service/web").isEmpty());
+            browser.open(survivor.client().agent() + "/ui/");
+            browser.fill(".sign-in input", TOKEN);
             browser.press("Enter");
             browser.awaitText(".total:has(.passing)", "Saved by s");
             browser.assertNothingIsClipped();
@@ -48,13 +54,13 @@ final class UiOutageIT {
             browser.awaitText("tr", "Server (leader)");
             assertThat(browser.texts("tr")).noneMatch(row -> row.contains("consul-version"));
 
-            cluster.agent("s3").kill();
+            cluster.node("s3").kill();
             browser.awaitTexts("tr:has(.critical) .name-cell a", "s3");
             browser.click("header a", "Services");
             browser.awaitText("tr:has(.warning)", "2 of 3 servers available");
             browser.assertNothingIsClipped();
 
-            cluster.agent("s2").kill();
+            cluster.node("s2").kill();
             browser.awaitText("tr:has(.critical)", "1 of 3 servers available");
             browser.click("header a", "Nodes");
             browser.awaitTexts("[aria-label=Nodes] tr:has(.critical) .name-cell a", "s2", "s3");
@@ -67,7 +73,7 @@ final class UiOutageIT {
             browser.assertNothingIsClipped();
 
             awaitMinimumOutage();
-            cluster.agent("s2").start();
+            cluster.node("s2").restart();
             browser.awaitText(".change", "No leader");
             browser.awaitText("h1 .status", "Passing");
             awaitUnknownBar(browser);

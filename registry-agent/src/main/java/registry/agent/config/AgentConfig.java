@@ -102,8 +102,8 @@ public record AgentConfig(
     }
 
     /**
-     * The identity and role of the node. {@code dataDir} is null only in dev mode, and {@code id} is empty unless it is
-     * configured.
+     * The identity and role of the node. {@code id} is empty unless it is configured. In dev mode, {@code dataDir} may
+     * be null, and is not where the agent keeps its data.
      */
     public record NodeConfig(
             boolean devMode,

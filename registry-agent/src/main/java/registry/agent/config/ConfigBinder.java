@@ -232,7 +232,13 @@ record ConfigBinder(
 
     private @Nullable Path dataDir() {
         Path dataDir = settings.path("data_dir");
-        throwIf(dataDir == null && !devMode, "data_dir cannot be empty");
+        if (devMode) {
+            if (dataDir != null) {
+                warnings.accept("data_dir is ignored with -dev: the agent starts empty and discards its data on exit");
+            }
+            return dataDir;
+        }
+        throwIf(dataDir == null, "data_dir cannot be empty");
         throwIf(
                 dataDir != null && Files.exists(dataDir) && !Files.isDirectory(dataDir),
                 "data_dir \"%s\" is not a directory",
@@ -374,6 +380,10 @@ record ConfigBinder(
                 agent.section("local_storage").path("path"),
                 agent.getString("command"));
         boolean saves = config.path() != null || !config.command().isEmpty();
+        if (saves && devMode) {
+            warnings.accept("snapshot_agent is ignored with -dev: its snapshots would replace a real server's backups");
+            return null;
+        }
         if (saves && !server) {
             warnings.accept("snapshot_agent has no effect on a client agent: only servers save snapshots");
         }

@@ -26,6 +26,7 @@ import registry.agent.config.DefinitionBinder.BoundService;
 import registry.agent.config.Setting.Effect;
 import registry.agent.config.SourceReader.Source;
 import registry.agent.config.SourceValidator.KeyUsage;
+import registry.common.harness.AgentDirectory;
 import registry.common.tls.TlsFiles;
 
 /**
@@ -39,6 +40,10 @@ public final class ConfigLoader {
     /** The keys which show that the service mesh is in use, and not merely enabled. */
     private static final Set<String> MESH_KEYS =
             Set.of("service.connect", "service.kind", "service.proxy", "primary_gateways");
+
+    /** The keys with which a real agent's file would give a test cluster access to that agent's files or cluster. */
+    private static final List<String> KEYS_IGNORED_IN_TEST_CLUSTER = List.of(
+            "snapshot_agent", "pid_file", "log_file", "start_join", "retry_join", "start_join_wan", "retry_join_wan");
 
     private static final String DEV_DEFAULTS = """
             {"server": true, "bind_addr": "127.0.0.1", "log_level": "DEBUG", "enable_debug": true,
@@ -396,6 +401,13 @@ public final class ConfigLoader {
         }
         watches.addAll(binder.watches(tree, invalidWatches.keySet()));
         tree.remove(DEFINITIONS);
+        if (source.file() != null && AgentDirectory.ofThisProcess().isPresent()) {
+            for (String key : KEYS_IGNORED_IN_TEST_CLUSTER) {
+                if (tree.remove(key) != null) {
+                    warnings.add("%s: %s is ignored in a test cluster".formatted(source.name(), key));
+                }
+            }
+        }
         Settings.merge(merged, tree);
     }
 

@@ -89,7 +89,7 @@ public final class HttpApi implements AutoCloseable {
         this.tokens = tokens;
         current = new AtomicReference<>(config);
         var table = RouteTable.builder();
-        ClusterRoutes.addTo(table, serverClient, config, membership);
+        ClusterRoutes.addTo(table, serverClient, config, membership, control.dataDir());
         LocalRoutes.addTo(table, current::get, serverClient, local, membership, control, metrics);
         routes = table.build();
         var router = new RequestRouter(routes, config, tokens, this::certificates);

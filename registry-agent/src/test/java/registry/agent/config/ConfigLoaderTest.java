@@ -91,6 +91,17 @@ class ConfigLoaderTest {
         assertThat(config.log().level()).isEqualTo("DEBUG");
     }
 
+    @Test
+    void devModeIgnoresSnapshotAgentAndWarnsAboutDataDirectory() throws ConfigException {
+        sources.dev().file("site.hcl", "data_dir = \"/etc/passwd\"\nsnapshot_agent { command = \"upload\" }");
+        assertThat(sources.config().snapshotAgent()).isNull();
+        assertThat(sources.reload(sources.load()).config().snapshotAgent()).isNull();
+        assertThat(sources.warnings())
+                .satisfiesExactly(
+                        warning -> assertThat(warning).startsWith("data_dir is ignored with -dev"),
+                        warning -> assertThat(warning).startsWith("snapshot_agent is ignored with -dev"));
+    }
+
     // The following tests cover how configuration files and flags are read and merged.
 
     @Test

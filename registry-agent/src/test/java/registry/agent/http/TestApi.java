@@ -178,6 +178,11 @@ final class TestApi implements AutoCloseable {
         }
 
         @Override
+        public Path dataDir() {
+            return dataDir;
+        }
+
+        @Override
         public Node node() {
             return new Node(
                     "11111111-2222-3333-4444-555555555501",

@@ -135,6 +135,9 @@ final class TestAgent {
         args.add("-dns-port=" + port(Listener.DNS));
         args.add("-serf-lan-port=" + port(Listener.GOSSIP));
         args.add("-server-port=" + port(Listener.RPC));
+        for (int server = 0; server < layout.servers(); server++) {
+            args.add("-retry-join=" + ClusterLayout.PEER_HOST + ":" + layout.port(server, Listener.GOSSIP));
+        }
         if (isServer()) {
             args.add("-bootstrap-expect=" + layout.servers());
         }

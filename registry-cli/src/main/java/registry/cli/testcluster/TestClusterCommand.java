@@ -15,7 +15,6 @@ import java.util.Base64;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.UUID;
-import java.util.stream.IntStream;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
 import registry.api.json.Json;
@@ -25,6 +24,7 @@ import registry.cli.terminal.Terminal;
 import registry.cli.testcluster.ClusterLayout.Listener;
 import registry.common.cli.Flags;
 import registry.common.harness.CleanupReaper;
+import registry.common.os.TemporaryDirectories;
 import registry.server.config.AclConfig;
 
 /**
@@ -37,7 +37,7 @@ public final class TestClusterCommand {
      * without an ACL token.
      */
     private static final String SETTINGS = """
-            {"data_dir": %s, "encrypt": "%s", "retry_join": %s,
+            {"data_dir": %s, "encrypt": "%s",
              "autopilot": {"server_stabilization_time": "0s"},
              "acl": {"enabled": false, "tokens": {"initial_management": "%s"}}}
             """;
@@ -96,9 +96,7 @@ public final class TestClusterCommand {
      * starting, that agent exits because its configuration file is gone.
      */
     private static Path createDirectory(Terminal terminal) throws IOException {
-        String parent = terminal.variable("TMPDIR");
-        Path directory = Files.createTempDirectory(
-                Path.of(parent.isEmpty() ? "/tmp" : parent).toAbsolutePath(), "registry-test-");
+        Path directory = TemporaryDirectories.create(terminal.variable("TMPDIR"), "registry-test-");
         CleanupReaper.deleteOnExit(directory);
         CleanupReaper.killAllOnExit(TestAgent.CLUSTER_VARIABLE, directory.toString());
         return directory;
@@ -128,17 +126,12 @@ public final class TestClusterCommand {
     }
 
     private static void writeSettings(ClusterLayout layout) throws IOException {
-        List<String> seeds = IntStream.range(0, layout.servers())
-                .map(server -> layout.port(server, Listener.GOSSIP))
-                .mapToObj(port -> ClusterLayout.PEER_HOST + ":" + port)
-                .toList();
         byte[] key = UUID.randomUUID().toString().replace("-", "").getBytes(UTF_8);
         Files.writeString(
                 Path.of(layout.configFiles().getFirst()),
                 SETTINGS.formatted(
                         Json.mapper().writeValueAsString(layout.directory().toString()),
                         Base64.getEncoder().encodeToString(key),
-                        Json.mapper().writeValueAsString(seeds),
                         UUID.randomUUID()));
     }
 

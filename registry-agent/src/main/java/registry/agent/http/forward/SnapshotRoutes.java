@@ -9,7 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
@@ -37,17 +36,17 @@ final class SnapshotRoutes {
     private final ForwardingHandler forwarder;
     private final String datacenter;
 
-    /** The directory for uploaded archives, or null to use the system's temporary directory. */
-    private final @Nullable Path dataDir;
+    /** The directory for uploaded archives. */
+    private final Path dataDir;
 
     /** Whether temporary files from a previous process have been deleted. */
     @GuardedBy("this")
     private boolean staleFilesDeleted;
 
-    SnapshotRoutes(ForwardingHandler forwarder, AgentConfig config) {
+    SnapshotRoutes(ForwardingHandler forwarder, AgentConfig config, Path dataDir) {
         this.forwarder = forwarder;
         this.datacenter = config.node().datacenter();
-        this.dataDir = config.node().dataDir();
+        this.dataDir = dataDir;
     }
 
     void addTo(RouteTable.Builder table) {
@@ -121,9 +120,6 @@ final class SnapshotRoutes {
 
     /** Creates a temporary file for an upload. The first call deletes files left by a previous process. */
     private synchronized Path createUploadFile() throws IOException {
-        if (dataDir == null) {
-            return Files.createTempFile("registry-restore-", ".snap");
-        }
         if (!staleFilesDeleted) {
             try (DirectoryStream<Path> staleFiles = Files.newDirectoryStream(dataDir, "restore-*.snap*")) {
                 for (Path file : staleFiles) {

@@ -1,6 +1,7 @@
 package registry.agent.http.local;
 
 import java.io.Closeable;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.function.Consumer;
@@ -47,6 +48,9 @@ public interface AgentControl {
     default List<Member> wanMembers() {
         return List.of();
     }
+
+    /** Returns the directory that holds the agent's data. With {@code -dev}, this is not {@code data_dir}. */
+    Path dataDir();
 
     /** Returns this node as it is registered in the catalog, with Raft indexes of 0. */
     Node node();
