@@ -138,14 +138,16 @@ final class HarmlessCommandsIT {
         running.put("/v1/acl/binding-rule", """
                 {"AuthMethod": "login", "BindType": "role", "BindName": "reader"}
                 """);
-        Files.writeString(site.resolve("running.hcl"), """
+        Files.writeString(site.resolve("files.hcl"), """
                 pid_file = "%1$s/agent.pid"
                 log_file = "%1$s/agent.log"
-                retry_join = ["127.0.0.1:%2$d"]
-                start_join = ["127.0.0.1:%2$d"]
-                retry_join_wan = ["127.0.0.1:%3$d"]
-                start_join_wan = ["127.0.0.1:%3$d"]
-                """.formatted(site, ports.gossip(), ports.rpc()));
+                """.formatted(site));
+        Files.writeString(site.resolve("join.hcl"), """
+                retry_join = ["127.0.0.1:%1$d"]
+                start_join = ["127.0.0.1:%1$d"]
+                retry_join_wan = ["127.0.0.1:%2$d"]
+                start_join_wan = ["127.0.0.1:%2$d"]
+                """.formatted(ports.gossip(), ports.rpc()));
     }
 
     private static Stream<String> table() throws IOException {

@@ -102,6 +102,16 @@ class ConfigLoaderTest {
                         warning -> assertThat(warning).startsWith("snapshot_agent is ignored with -dev"));
     }
 
+    @Test
+    void devModeTakesJoinAddressesOnlyFromCommandLine() throws ConfigException {
+        sources.file("site.hcl", "retryJoin = [\"10.0.0.1\"]")
+                .flags("{\"retry_join\": [\"10.0.0.2\"]}")
+                .fragment("retry_join = [\"10.0.0.3\"]");
+        assertThat(sources.config().gossip().retryJoin()).containsExactly("10.0.0.2", "10.0.0.1", "10.0.0.3");
+        assertThat(sources.dev().config().gossip().retryJoin()).containsExactly("10.0.0.2", "10.0.0.3");
+        assertThat(sources.warnings()).singleElement().asString().startsWith("site.hcl: retry_join is ignored");
+    }
+
     // The following tests cover how configuration files and flags are read and merged.
 
     @Test
