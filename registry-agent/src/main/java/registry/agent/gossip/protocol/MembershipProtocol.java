@@ -785,7 +785,9 @@ public class MembershipProtocol {
             // The record may be stale, because the process that it describes may have exited without the sender
             // noticing. Contact that process to find out whether it is still running.
             dissemination.requestTable(update);
-            boolean hasYielded = update.process().equals(yieldedTo);
+            // A node that is losing to one copy must not refute the others, or all losers would outbid each other.
+            boolean isLosing = yieldedTo != null && nameConflict.isClaimed(time());
+            boolean hasYielded = isLosing || update.process().equals(yieldedTo);
             if (!node.isStarting() && !hasYielded && node.prepareRefutation(update)) {
                 announce();
             }

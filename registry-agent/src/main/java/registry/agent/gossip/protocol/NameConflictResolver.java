@@ -1,5 +1,6 @@
 package registry.agent.gossip.protocol;
 
+import java.util.Comparator;
 import registry.agent.gossip.member.MemberRecord;
 import registry.common.identity.FailureTimeouts;
 import registry.common.identity.MembershipView;
@@ -32,6 +33,16 @@ final class NameConflictResolver {
      * cluster has already accepted keeps running.
      */
     private static final long CLAIM_TIMEOUT_MILLIS = 8_000;
+
+    /**
+     * The largest difference between two uptimes that counts as a tie. A received uptime lags by the message's transit
+     * time, so two processes that started together would each consider itself the older one.
+     */
+    private static final long UPTIME_MARGIN_MILLIS = 100;
+
+    private static final Comparator<MemberRecord> TIE_ORDER = Comparator.comparing(MemberRecord::isLive)
+            .thenComparingLong(MemberRecord::incarnation)
+            .thenComparing(MemberRecord::process);
 
     private final long reportTtlMillis;
     private final Dispute reports;
@@ -91,6 +102,9 @@ final class NameConflictResolver {
      *       restore both advance the node's index, so the current owner wins even if the previous owner has not reached
      *       a server since.
      *   <li>Otherwise, or if either record lacks a valid index, the longer uptime wins.
+     *   <li>If the uptimes are {@linkplain #UPTIME_MARGIN_MILLIS tied}, a process that has completed its startup wins,
+     *       then the higher incarnation, and then the higher process ID. A winner raises its incarnation above the
+     *       loser's, so the two also agree if only the loser sees a tie.
      * </ol>
      */
     static boolean hasPrecedence(MemberRecord local, long upMillis, MemberRecord other, long otherUpMillis) {
@@ -103,7 +117,10 @@ final class NameConflictResolver {
         if (areComparable && index != otherIndex) {
             return index > otherIndex;
         }
-        return upMillis > otherUpMillis;
+        if (Math.abs(upMillis - otherUpMillis) > UPTIME_MARGIN_MILLIS) {
+            return upMillis > otherUpMillis;
+        }
+        return TIE_ORDER.compare(local, other) > 0;
     }
 
     /**

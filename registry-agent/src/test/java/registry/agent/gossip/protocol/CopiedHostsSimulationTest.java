@@ -12,6 +12,7 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.LongStream;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.protocol.Simulation.Machine;
@@ -115,6 +116,41 @@ class CopiedHostsSimulationTest {
             run(simulation, 5_000);
         }
         assertStoppedMembersAreNoticed(simulation, cluster);
+    }
+
+    /** In each of these runs, the oldest copies start within the transit time of a message. */
+    @ParameterizedTest
+    @CsvSource({"15, 3000", "26, 3000", "229, 3000", "1, 5", "2, 5"})
+    void copiesThatStartTogetherStopRefutingEachOther(long seed, int startSpreadMillis) {
+        var simulation = new Simulation(seed * 0x9E3779B97F4A7C15L, false);
+        simulation.joinAddresses = 3;
+        List<Machine> cluster = new ArrayList<>();
+        for (int i = 0; i < 20; i++) {
+            cluster.add(simulation.add("n" + i, "n" + i));
+        }
+        List<Machine> copies = new ArrayList<>();
+        for (int i = 0; i < 10; i++) {
+            Machine copy = simulation.add("c" + i, "c" + i);
+            copy.nodeId = "golden";
+            copies.add(copy);
+        }
+        copies.forEach(
+                copy -> simulation.in(simulation.random.nextInt(startSpreadMillis), () -> simulation.start(copy)));
+        run(simulation, 8_000);
+        cluster.forEach(member -> simulation.in(simulation.random.nextInt(2_000), () -> simulation.start(member)));
+        run(simulation, 50_000);
+
+        List<Long> settled = incarnations(copies);
+        run(simulation, 30_000);
+        assertThat(incarnations(copies)).isNotEmpty().isEqualTo(settled);
+    }
+
+    private static List<Long> incarnations(List<Machine> machines) {
+        return machines.stream()
+                .filter(Machine::isRunning)
+                .flatMap(machine -> requireNonNull(machine.process).table.find(machine.nodeName).stream())
+                .map(MemberRecord::incarnation)
+                .toList();
     }
 
     private static void publish(Machine machine, long value) {

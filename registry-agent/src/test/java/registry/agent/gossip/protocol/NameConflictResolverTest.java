@@ -5,8 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.TreeMap;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
+import registry.agent.gossip.member.MemberRecord;
 import registry.common.identity.FailureTimeouts;
+import registry.common.identity.MembershipView.State;
 
 class NameConflictResolverTest {
     private final NameConflictResolver resolver = new NameConflictResolver(FailureTimeouts.DEFAULT);
@@ -106,6 +110,53 @@ class NameConflictResolverTest {
 
         tolerant.onNameReportedFree();
         assertThat(tolerant.proceedAt(true, 0)).isEqualTo(12_501);
+    }
+
+    /** Covers both sides of the margin, where only one of the processes sees a tie. */
+    @Test
+    void exactlyOneProcessWinsAlthoughUptimesArriveLate() {
+        for (int lead = 0; lead <= 300; lead++) {
+            for (int transit : List.of(0, 1, 30, 90)) {
+                for (long incarnation = 4; incarnation <= 6; incarnation++) {
+                    MemberRecord older = copy(1, incarnation);
+                    MemberRecord newer = copy(2, 5);
+                    boolean olderWins = NameConflictResolver.hasPrecedence(older, 9_000 + lead + transit, newer, 9_000);
+                    if (olderWins) {
+                        // The winner refutes the other record.
+                        older = copy(1, 6);
+                    }
+                    assertThat(NameConflictResolver.hasPrecedence(newer, 9_000 + transit, older, 9_000 + lead))
+                            .as("lead=%d transit=%d incarnation=%d", lead, transit, incarnation)
+                            .isNotEqualTo(olderWins);
+                }
+            }
+        }
+    }
+
+    @Test
+    void tiedProcessThatIsStillStartingLoses() {
+        MemberRecord starting = copy(2, 6).withState(State.STARTING, 0);
+        assertThat(NameConflictResolver.hasPrecedence(starting, 9_001, copy(1, 5), 9_000))
+                .isFalse();
+        assertThat(NameConflictResolver.hasPrecedence(copy(1, 5), 9_000, starting, 9_001))
+                .isTrue();
+    }
+
+    private static MemberRecord copy(int number, long incarnation) {
+        return new MemberRecord(
+                "golden",
+                "c" + number,
+                "10.0.0." + number,
+                8301,
+                /* server= */ false,
+                8300,
+                new TreeMap<>(),
+                new TreeMap<>(),
+                new UUID(0, number),
+                incarnation,
+                0,
+                State.ALIVE,
+                0);
     }
 
     @Test
