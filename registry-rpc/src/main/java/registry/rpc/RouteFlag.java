@@ -69,6 +69,8 @@ public enum RouteFlag {
     WAITS,
     /** The route takes check results. Small ones never wait behind other writes. */
     CHECK_UPDATE,
+    /** The write renews a session. It never waits for the disk: it has its own queue, and its outcome is not stored. */
+    RENEWAL,
     /**
      * The write shuts the agent down. The shutdown waits for the handler's thread, so that thread must also send the
      * response.

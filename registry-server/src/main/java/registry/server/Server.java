@@ -140,6 +140,7 @@ public final class Server implements ServerClient, AutoCloseable {
                 FieldLimits.enforcedOn(
                         new RepeatedTagsLimit(reportingClientWrites(proposer, this::isClientWrite), store)),
                 reportingClientWrites(proposer, op -> op instanceof RestoreOp.Commit),
+                log::inTerm,
                 admission,
                 fsm::time,
                 clock,
@@ -286,7 +287,7 @@ public final class Server implements ServerClient, AutoCloseable {
             mayUseLog = allowsAnonymous || !caller.accessor().equals(Authorizer.ANONYMOUS);
             response = handleWrite(state, caller, request);
         } catch (ApiException e) {
-            if (e.kind().isRejection()) {
+            if (e.kind().isRejection() && !request.route().has(RouteFlag.RENEWAL)) {
                 retryFence.confirm(e, mayUseLog);
             }
             throw e;

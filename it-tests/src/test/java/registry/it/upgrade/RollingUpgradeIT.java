@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
+import registry.it.faults.SessionWorkload;
 import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Cluster;
@@ -118,17 +120,17 @@ final class RollingUpgradeIT {
                 .text();
     }
 
-    /** Transfers leadership to s2 and waits until it is the leader. */
-    private static void transferLeadershipToS2(AgentProcess second) {
+    /** Transfers leadership to the server with the given name, and waits until it is the leader. */
+    private static void transferLeadership(AgentProcess server, String name) {
         await().until(() -> {
-            byte[] peers = second.client()
+            byte[] peers = server.client()
                     .get("/v1/operator/raft/configuration", REQUEST_TIMEOUT)
                     .body();
             for (JsonNode peer : Json.tree(peers).path("Servers")) {
-                if (peer.path("Node").asText().equals("s2")) {
+                if (peer.path("Node").asText().equals(name)) {
                     String id = "-id=" + peer.path("ID").asText();
                     return peer.path("Leader").asBoolean()
-                            || second.cli("operator", "raft", "transfer-leader", id)
+                            || server.cli("operator", "raft", "transfer-leader", id)
                                             .exit()
                                     < 0;
                 }
@@ -169,7 +171,7 @@ final class RollingUpgradeIT {
                 for (AgentProcess server : List.of(first, second, third)) {
                     writer.awaitMore(20);
                     if (server == third) {
-                        transferLeadershipToS2(second);
+                        transferLeadership(second, "s2");
                         register(second, external);
                     }
                     server.kill();
@@ -202,6 +204,38 @@ final class RollingUpgradeIT {
                                     .get(passing, REQUEST_TIMEOUT)
                                     .text())
                             .contains("\"Node\":\"c1\""));
+        }
+    }
+
+    /**
+     * Each server is upgraded and later downgraded, and then leads for longer than a session lasts. Leadership thus
+     * passes in both directions between the versions, of which only the previous one may store renewals.
+     */
+    @Test
+    void sessionsLastAsLongAsTheyAreRenewedDuringUpgradeAndDowngrade() throws Exception {
+        assumeTrue(Files.exists(PREVIOUS_RELEASE), "the previous release has not been built");
+        try (Cluster cluster =
+                Cluster.of(3).onLoopback().with("session_ttl_min", "1s").prepare()) {
+            cluster.servers().forEach(server -> server.agent().command(PREVIOUS_RELEASE));
+            cluster.restart(cluster.servers());
+            List<URI> agents = cluster.servers().stream()
+                    .map(server -> server.client().agent())
+                    .toList();
+            try (var sessions = new SessionWorkload(agents, Duration.ofSeconds(2))) {
+                sessions.start();
+                for (Path version : List.of(Launcher.registry(), PREVIOUS_RELEASE)) {
+                    for (Node server : cluster.servers()) {
+                        server.kill();
+                        server.agent().command(version);
+                        server.restart();
+                        sessions.abandonSession(server);
+                        transferLeadership(server.agent(), server.name());
+                        sessions.awaitExpiry(server);
+                    }
+                }
+                sessions.stop();
+                assertThat(sessions.violations()).isEmpty();
+            }
         }
     }
 

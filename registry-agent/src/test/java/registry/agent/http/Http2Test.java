@@ -133,10 +133,10 @@ class Http2Test {
         write.cancel(true);
         query.cancel(true);
         awaitBlockedQueries(0);
-        assertThat(api.http.writes.forSize(0).used()).isPositive();
+        assertThat(api.http.writes.forWrite(0, false).used()).isPositive();
         proceed.countDown();
         await().until(() -> api.servers.values.containsKey("a"));
-        await().until(() -> api.http.writes.forSize(0).used() == 0);
+        await().until(() -> api.http.writes.forWrite(0, false).used() == 0);
     }
 
     /** The uploads add up to more than the budget, so each must return its charge. */

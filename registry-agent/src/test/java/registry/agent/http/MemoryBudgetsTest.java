@@ -48,8 +48,9 @@ class MemoryBudgetsTest {
 
     @Test
     void everyWriteExceptCheckUpdatesIsQueuedUntilItsClientDisconnects() throws IOException {
-        ClientQuota quota = api.http.writes.forSize(0);
-        exhaust(quota);
+        ClientQuota quota = api.http.writes.forWrite(0, false);
+        ClientQuota renewals = api.http.writes.forWrite(0, true);
+        exhaust(quota, renewals);
         List<Wire> pending = new ArrayList<>();
         for (Route route : api.http.routes().all()) {
             if (!route.method().equals("GET") && !route.is(RouteFlag.CHECK_UPDATE) && !route.is(RouteFlag.UPLOAD)) {
@@ -58,17 +59,17 @@ class MemoryBudgetsTest {
             }
         }
         assertThat(pending).hasSizeGreaterThan(40);
-        await().until(() -> quota.queueLength() == pending.size());
+        await().until(() -> quota.queueLength() == pending.size() - 1 && renewals.queueLength() == 1);
         for (Wire wire : pending) {
             wire.close();
         }
-        awaitWakeUp().until(() -> quota.queueLength() == 0);
+        awaitWakeUp().until(() -> quota.queueLength() + renewals.queueLength() == 0);
         assertThat(api.servers.writes).isEmpty();
     }
 
     @Test
     void queuedLargeWriteDelaysNoSmallOneAndKeepsItsConnection() throws IOException {
-        ClientQuota quota = api.http.writes.forSize(Long.MAX_VALUE);
+        ClientQuota quota = api.http.writes.forWrite(Long.MAX_VALUE, false);
         exhaust(quota);
         try (Wire wire = api.wire()) {
             wire.request("PUT", "/v1/kv/large", new byte[300_000]);
@@ -120,7 +121,10 @@ class MemoryBudgetsTest {
     @Test
     void checkResultsAndReadsNeedNoQuota() throws IOException {
         put("/v1/agent/check/register", "{\"Name\": \"c\", \"TTL\": \"1h\"}");
-        exhaust(api.http.writes.forSize(0), api.http.writes.forSize(Long.MAX_VALUE), api.http.blockingQueries);
+        exhaust(
+                api.http.writes.forWrite(0, false),
+                api.http.writes.forWrite(Long.MAX_VALUE, false),
+                api.http.blockingQueries);
         put("/v1/agent/check/fail/c", "");
         put("/v1/agent/check/update/c", "{\"Status\": \"passing\", \"Output\": \"%s\"}".formatted("x".repeat(4096)));
         assertThat(api.local.checks().get("c").status()).isEqualTo("passing");

@@ -1,8 +1,8 @@
 package registry.common.limit;
 
 /**
- * One listener's {@link MemoryBudget#WRITES}. It has two queues, so that a session renewal or a check result never
- * waits behind large values. This class is thread-safe.
+ * One listener's {@link MemoryBudget#WRITES}. It has three queues, so that a small write never waits behind large
+ * values, and a session renewal never waits behind writes to a stalled disk. This class is thread-safe.
  */
 public final class WriteQuotas {
     /** The copies of a body that exist until it is applied: bytes, strings, JSON and log entry. */
@@ -16,8 +16,14 @@ public final class WriteQuotas {
 
     private final ClientQuota large = MemoryBudget.newQuota(MemoryBudget.WRITES.bytes() / 4 * 3);
 
+    /** An addition to the budget, because renewals never enter the Raft queue. */
+    private final ClientQuota renewals = MemoryBudget.newQuota(Math.min(8 << 20, MemoryBudget.WRITES.bytes() / 8));
+
     /** Returns the quota for a write that reserves the given number of bytes. */
-    public ClientQuota forSize(long bytes) {
-        return bytes <= MAX_SMALL_BYTES ? small : large;
+    public ClientQuota forWrite(long bytes, boolean isRenewal) {
+        if (bytes > MAX_SMALL_BYTES) {
+            return large;
+        }
+        return isRenewal ? renewals : small;
     }
 }

@@ -20,7 +20,7 @@ public record LeaderTask(String name, LongFunction<Duration> run) {
      * Returns how long a task should wait for a deadline. The result is between 5 ms and one second. The upper limit
      * lets the task notice if an earlier deadline is set while it waits.
      *
-     * @param now the current cluster time in milliseconds
+     * @param now the current time in milliseconds, on the deadline's clock
      */
     public static Duration delayUntil(OptionalLong deadline, long now) {
         long millis = deadline.orElse(Long.MAX_VALUE) - now;

@@ -3,6 +3,7 @@ package registry.server.feature;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import registry.common.identity.MembershipView;
@@ -22,6 +23,8 @@ import registry.server.state.TableDef;
  * @param requestProposer proposes the commands of client requests, and enforces the size limits on their fields
  * @param internalProposer proposes the commands of leader tasks, restores and replication, to which those size limits
  *     do not apply
+ * @param termProposer returns the proposer for a decision that is valid only in the given term. It checks no limits and
+ *     no feature level.
  * @param clusterTime returns the time for a new command in milliseconds; see {@link registry.server.state.State#time}
  * @param tables the tables of all features
  * @param components the objects that several endpoints or tasks share
@@ -34,6 +37,7 @@ public record ServerContext(
         ServerClient client,
         Proposer requestProposer,
         Proposer internalProposer,
+        LongFunction<Proposer> termProposer,
         HeapAdmission heapAdmission,
         LongSupplier clusterTime,
         Clock clock,

@@ -202,9 +202,9 @@ public final class Fsm implements StateMachine {
     /** Logs the session changes of a committed command. Does not affect the state. */
     private static void logSessionTransitions(State before, Tx tx, byte[] command) {
         for (Tx.Change<?> change : tx.placed()) {
-            if (change.row() instanceof SessionRow row) {
-                boolean isNew = before.get(SessionTable.SESSIONS, row.session().id()) == null;
-                logSessionTransition(isNew ? "created" : "renewed", row, tx, command);
+            if (change.row() instanceof SessionRow row
+                    && before.get(SessionTable.SESSIONS, row.session().id()) == null) {
+                logSessionTransition("created", row, tx, command);
             }
         }
         for (Tx.Change<?> change : tx.deletions()) {

@@ -18,12 +18,19 @@ import registry.server.upgrade.FeatureLevelGate;
  *
  * @param fsm provides the cluster time of the commands
  * @param clock provides the wall-clock time, with which commands timestamp health changes
+ * @param term the only term in which commands may enter the log, or {@link Consensus#ANY_TERM}
  */
-public record LogProposer(Consensus consensus, Fsm fsm, Clock clock, WriteTimeout timeout) implements Proposer {
+public record LogProposer(Consensus consensus, Fsm fsm, Clock clock, WriteTimeout timeout, long term)
+        implements Proposer {
     private static final Duration WRITE_TIMEOUT = Duration.ofSeconds(30);
 
     public LogProposer(Consensus consensus, Fsm fsm, Clock clock) {
-        this(consensus, fsm, clock, new WriteTimeout(WRITE_TIMEOUT, clock));
+        this(consensus, fsm, clock, new WriteTimeout(WRITE_TIMEOUT, clock), Consensus.ANY_TERM);
+    }
+
+    /** Returns a proposer whose commands fail with {@code NO_LEADER} unless they enter the log in the given term. */
+    public Proposer inTerm(long onlyTerm) {
+        return new LogProposer(consensus, fsm, clock, timeout, onlyTerm);
     }
 
     @Override
@@ -66,7 +73,7 @@ public record LogProposer(Consensus consensus, Fsm fsm, Clock clock, WriteTimeou
     }
 
     private CompletableFuture<Object> append(Op<?> op) {
-        return consensus.propose(CommandCodec.encode(op, fsm.time(), clock.millis()));
+        return consensus.propose(CommandCodec.encode(op, fsm.time(), clock.millis()), term);
     }
 
     private Object await(CompletableFuture<Object> applied) {

@@ -140,8 +140,8 @@ public final class ClusterConsensus implements Consensus {
     }
 
     @Override
-    public CompletableFuture<Object> propose(byte[] command) {
-        return queryRaft(node -> node.propose(command), CompletableFuture.failedFuture(ApiException.noLeader()));
+    public CompletableFuture<Object> propose(byte[] command, long term) {
+        return queryRaft(node -> node.propose(command, term), CompletableFuture.failedFuture(ApiException.noLeader()));
     }
 
     @Override

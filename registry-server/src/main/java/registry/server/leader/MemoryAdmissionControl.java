@@ -39,8 +39,8 @@ import registry.server.state.Tx;
  *       rows that are not application data may add only as many bytes as the second allowance permits.
  * </ol>
  *
- * <p>Check results, session renewals, deregistrations and deletes therefore keep working when the heap is full. Above
- * the first threshold, the leader does a dry run of each command to measure how much the command would add.
+ * <p>Check results, deregistrations and deletes therefore keep working when the heap is full. Above the first
+ * threshold, the leader does a dry run of each command to measure how much the command would add.
  *
  * <p>The usage of another server comes from that server's {@linkplain ServerStatus.Heap report}, because the leader's
  * own heap may be much larger and hold any amount of garbage.

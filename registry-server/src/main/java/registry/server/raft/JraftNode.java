@@ -248,7 +248,7 @@ public final class JraftNode implements AutoCloseable {
      * Proposes a command as described in {@link ReplicatedLog#propose}. For a large command, this method may block
      * until there is room in the queue.
      */
-    public CompletableFuture<Object> propose(byte[] command) {
+    public CompletableFuture<Object> propose(byte[] command, long term) {
         // Reject the command if this leader is still applying entries of earlier terms, because the
         // command was validated against an outdated state. Accepting the command would also let the
         // followers apply it long before the leader does.
@@ -272,7 +272,7 @@ public final class JraftNode implements AutoCloseable {
         }
         Proposal proposal = new Proposal(bytes, this::releaseQueueCapacity);
         try {
-            node.apply(new Task(ByteBuffer.wrap(command), proposal));
+            node.apply(new Task(ByteBuffer.wrap(command), proposal, term));
         } catch (IllegalStateException shutDown) {
             proposal.run(new Status(RaftError.ENODESHUTDOWN, "stopped"));
         }

@@ -2,6 +2,8 @@ package registry.server.raft;
 
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import registry.api.ApiException;
 import registry.rpc.Freshness;
 
 /**
@@ -12,11 +14,14 @@ public interface ReplicatedLog {
     /** The {@link #lastContactMillis} value of a server that has not caught up since it started. */
     long NEVER = Freshness.NEVER;
 
+    /** The term that lets a leader {@linkplain #propose propose} a command in any term. */
+    long ANY_TERM = -1;
+
     /**
      * Proposes a command. Once a quorum has the command on disk and this server has applied it, the future completes on
      * the state machine thread with the result of {@link StateMachine#apply}.
      *
-     * <p>Otherwise the future fails with an {@link registry.api.ApiException} of one of these kinds:
+     * <p>Otherwise the future fails with an {@link ApiException} of one of these kinds:
      *
      * <ul>
      *   <li>{@code NO_LEADER} if this server is not the leader or has not yet applied all entries of earlier terms
@@ -24,8 +29,11 @@ public interface ReplicatedLog {
      *   <li>{@code TOO_LARGE} if the command exceeds the size limit
      *   <li>{@code UNKNOWN} if the command may or may not have been applied
      * </ul>
+     *
+     * @param term the only term in which the command may enter the log, or {@link #ANY_TERM}. In another term, the
+     *     future fails with {@code NO_LEADER}.
      */
-    CompletableFuture<Object> propose(byte[] command);
+    CompletableFuture<Object> propose(byte[] command, long term);
 
     /**
      * Runs Raft's read index protocol. The returned future completes when the local state contains every write that was
@@ -33,6 +41,19 @@ public interface ReplicatedLog {
      * leader, because it may apply a command first.
      */
     CompletableFuture<Void> readIndex();
+
+    /**
+     * Blocks until {@link #readIndex} has completed.
+     *
+     * @throws ApiException {@code NO_LEADER} if no quorum has confirmed a leader
+     */
+    default void awaitReadIndex() throws InterruptedException {
+        try {
+            readIndex().get();
+        } catch (ExecutionException e) {
+            throw ApiException.of(e);
+        }
+    }
 
     /**
      * Returns whether this server is the leader, has applied an entry of its current term, and has heard from a quorum

@@ -3,7 +3,6 @@ package registry.server.rpc;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -103,7 +102,7 @@ public final class BlockingQueries implements AutoCloseable {
     public ApiResponse read(ServerRequest request) throws InterruptedException {
         ReadPlan readPlan = responder.plan(request);
         if (request.consistency() == Consistency.CONSISTENT) {
-            verifyLeadership();
+            consensus.awaitReadIndex();
         }
         if (request.minIndex() > 0 && !readPlan.watches().isEmpty()) {
             awaitChange(request, readPlan);
@@ -127,15 +126,6 @@ public final class BlockingQueries implements AutoCloseable {
     /** Returns the number of blocking queries that are waiting for a change. */
     public int waitingCount() {
         return waitingCount.get();
-    }
-
-    /** Waits until a quorum has confirmed that this server is the leader. */
-    private void verifyLeadership() throws InterruptedException {
-        try {
-            consensus.readIndex().get();
-        } catch (ExecutionException e) {
-            throw ApiException.of(e);
-        }
     }
 
     /**

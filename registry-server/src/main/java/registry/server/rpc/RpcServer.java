@@ -26,6 +26,7 @@ import registry.rpc.ChunkWriter;
 import registry.rpc.Datacenters;
 import registry.rpc.RemoteServer;
 import registry.rpc.RetryingServerClient;
+import registry.rpc.RouteFlag;
 import registry.rpc.RpcCodec;
 import registry.rpc.RpcProtocols;
 import registry.rpc.RpcRoute;
@@ -183,7 +184,8 @@ public final class RpcServer implements PeerConnection.Handler {
                 + COPIES_PER_READ * call.heapBytes()
                 + (long) (WriteQuotas.COPIES_PER_BODY - COPIES_PER_READ) * call.body().length;
         if (call.isWrite()) {
-            new RemoteCall(request, frame, 0).admit(writes.forSize(bytes), bytes);
+            new RemoteCall(request, frame, 0)
+                    .admit(writes.forWrite(bytes, call.route().has(RouteFlag.RENEWAL)), bytes);
         } else {
             read(request, frame, bytes);
         }

@@ -7,8 +7,8 @@ import registry.server.state.Deterministic;
  * A session with its expiration deadline.
  *
  * @param graceMillis the time from a renewal until the session expires, or 0 if it has no TTL
- * @param deadline the {@linkplain registry.server.state.State#time cluster time} at which the session expires unless it
- *     is renewed, or 0 if it has no TTL
+ * @param deadline the {@linkplain registry.server.state.State#time cluster time} before which the session cannot
+ *     expire, or 0 if it has no TTL. Renewals do not change it; see {@link SessionTimers}.
  */
 @Deterministic
 public record SessionRow(Session session, long graceMillis, long deadline) {

@@ -2,6 +2,7 @@ package registry.server.session;
 
 import java.util.List;
 import java.util.stream.Stream;
+import registry.api.ApiException;
 import registry.api.HealthCheck;
 import registry.api.Session;
 import registry.server.state.Deterministic;
@@ -29,6 +30,10 @@ public final class SessionTable {
 
     public static boolean exists(Tx tx, String id) {
         return tx.get(SESSIONS, id) != null;
+    }
+
+    static ApiException notFound(String id) {
+        return ApiException.notFound("Session id '" + id + "' not found");
     }
 
     /** Returns the IDs of the checks whose failure invalidates the session. */

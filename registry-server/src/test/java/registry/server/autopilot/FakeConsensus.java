@@ -68,7 +68,7 @@ public final class FakeConsensus extends StubConsensus {
     }
 
     @Override
-    public CompletableFuture<Object> propose(byte[] command) {
+    public CompletableFuture<Object> propose(byte[] command, long onlyTerm) {
         throw new IllegalStateException("not supported in this test");
     }
 

@@ -182,6 +182,8 @@ class RetriedWritesTest {
         assertThat(send(RETRY, "root", renew)).isEqualTo(first);
 
         test.as("root").session("destroy", id);
+        long index = test.consensus.index();
         assertThat(send(RETRY, "root", renew)).as("after the session has ended").contains("not found");
+        assertThat(test.consensus.index()).as("the rejection needs no disk").isEqualTo(index);
     }
 }

@@ -110,12 +110,11 @@ class MemoryAdmissionControlTest {
         limit.propose(transaction("delete", "other"));
         limit.propose(service("web", "critical", "x".repeat(4000)));
         limit.propose(write(KvWrite.Verb.LOCK, "key", 120));
-        limit.propose(new SessionOp.Renew(SESSION));
         limit.propose(new SessionOp.Destroy(SESSION));
         limit.propose(session(SESSION));
         limit.propose(write(KvWrite.Verb.DELETE, "key", 0));
         limit.propose(new CatalogOp.Deregister(new CatalogDeregistration("", "n", "web", "")));
-        assertThat(store.current().index()).isEqualTo(12);
+        assertThat(store.current().index()).isEqualTo(11);
 
         live = 20 * MB;
         assertThat(limit.propose(set("new", 1))).isEqualTo(true);

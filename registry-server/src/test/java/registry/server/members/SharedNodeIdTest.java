@@ -239,6 +239,7 @@ class SharedNodeIdTest {
                     /* client= */ null,
                     this::apply,
                     this::apply,
+                    /* termProposer= */ null,
                     /* heapAdmission= */ null,
                     clock::millis,
                     clock,

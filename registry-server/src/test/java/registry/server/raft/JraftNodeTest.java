@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 import static org.awaitility.Awaitility.await;
+import static registry.server.raft.ReplicatedLog.ANY_TERM;
 import static registry.testsupport.Waits.awaitWakeUp;
 
 import com.alipay.sofa.jraft.Status;
@@ -48,7 +49,7 @@ class JraftNodeTest {
             term = server.stateMachine.leadingTerm();
             for (int i = 0; i < 100; i++) {
                 indexes.add(server.consensus
-                        .propose(RecordingStateMachine.command(i, 10))
+                        .propose(RecordingStateMachine.command(i, 10), ANY_TERM)
                         .join());
             }
             assertThat(server.stateMachine.events()).containsExactly("leading 1 after 0");
@@ -65,7 +66,7 @@ class JraftNodeTest {
             assertThat(server.stateMachine.events())
                     .containsExactly("leading " + (term + 1) + " after " + indexes.getLast());
             assertThat((long) server.consensus
-                            .propose(RecordingStateMachine.command(100, 10))
+                            .propose(RecordingStateMachine.command(100, 10), ANY_TERM)
                             .join())
                     .isGreaterThan((long) indexes.getLast());
         }
@@ -87,9 +88,25 @@ class JraftNodeTest {
     }
 
     @Test
+    void commandForAnotherTermDoesNotEnterTheLog() throws IOException {
+        try (TestServer server = TestServer.open(tmp)) {
+            long term = server.consensus.term();
+            server.consensus.propose(RecordingStateMachine.command(1, 0), term).join();
+            String lastIndex = server.consensus.stats().get("last_log_index");
+
+            assertThat(kind(server.consensus.propose(RecordingStateMachine.command(2, 0), term + 1)))
+                    .isEqualTo(ApiException.Kind.NO_LEADER);
+
+            assertThat(server.consensus.stats()).containsEntry("last_log_index", lastIndex);
+        }
+    }
+
+    @Test
     void readIndexCompletesImmediatelyOnSoleVoter() throws IOException {
         try (TestServer server = TestServer.open(tmp)) {
-            server.consensus.propose(RecordingStateMachine.command(1, 0)).join();
+            server.consensus
+                    .propose(RecordingStateMachine.command(1, 0), ANY_TERM)
+                    .join();
             assertThat(server.consensus.readIndex()).isCompleted();
             assertThat(server.consensus.stats())
                     .containsEntry("state", "Leader")
@@ -279,7 +296,7 @@ class JraftNodeTest {
             await().until(consensus::isReadyLeader);
             List<CompletableFuture<Object>> proposals = new ArrayList<>();
             for (int i = 0; i < 6000; i++) {
-                proposals.add(consensus.propose(RecordingStateMachine.command(i, 0)));
+                proposals.add(consensus.propose(RecordingStateMachine.command(i, 0), ANY_TERM));
             }
             List<CompletableFuture<Object>> rejected = proposals.stream()
                     .filter(CompletableFuture::isCompletedExceptionally)
@@ -289,7 +306,7 @@ class JraftNodeTest {
             gate.countDown();
             proposals.stream().filter(future -> !rejected.contains(future)).forEach(CompletableFuture::join);
             assertThat(stateMachine.numbers()).hasSize(6000 - rejected.size());
-            consensus.propose(RecordingStateMachine.command(6000, 0)).join();
+            consensus.propose(RecordingStateMachine.command(6000, 0), ANY_TERM).join();
         }
     }
 
@@ -325,7 +342,7 @@ class JraftNodeTest {
     private static List<CompletableFuture<Object>> proposeAll(JraftNode consensus, byte[] command, int count) {
         List<CompletableFuture<Object>> proposals = new ArrayList<>();
         for (int i = 0; i < count; i++) {
-            proposals.add(consensus.propose(command));
+            proposals.add(consensus.propose(command, ANY_TERM));
         }
         proposals.removeIf(CompletableFuture::isCompletedExceptionally);
         return proposals;
@@ -337,11 +354,11 @@ class JraftNodeTest {
         long applied;
         try (TestServer server = TestServer.open(tmp)) {
             for (int i = 0; i < 3000; i++) {
-                proposals.add(server.consensus.propose(RecordingStateMachine.command(i, 0)));
+                proposals.add(server.consensus.propose(RecordingStateMachine.command(i, 0), ANY_TERM));
             }
             server.consensus.close();
             applied = server.stateMachine.numbers().length;
-            assertThat(kind(server.consensus.propose(RecordingStateMachine.command(1, 0))))
+            assertThat(kind(server.consensus.propose(RecordingStateMachine.command(1, 0), ANY_TERM)))
                     .isEqualTo(Kind.NO_LEADER);
             assertThat(server.consensus.isReadyLeader()).isFalse();
             assertThat(server.consensus.stats()).containsEntry("state", "Shutdown");
@@ -397,11 +414,11 @@ class JraftNodeTest {
                         (reason, cause) -> {},
                         new RaftListener() {})) {
             await().until(consensus::isReadyLeader);
-            consensus.propose(RecordingStateMachine.command(1, 0)).join();
+            consensus.propose(RecordingStateMachine.command(1, 0), ANY_TERM).join();
             store.setDiskBehavior((row, sync) -> {
                 throw new RocksDBException("no space left");
             });
-            CompletableFuture<Object> lost = consensus.propose(RecordingStateMachine.command(2, 0));
+            CompletableFuture<Object> lost = consensus.propose(RecordingStateMachine.command(2, 0), ANY_TERM);
             await().until(() -> store.exitCode() == 3);
             assertThat(lost.isDone() && !lost.isCompletedExceptionally()).isFalse();
             assertThat(stateMachine.numbers()).containsExactly(1);
@@ -438,7 +455,7 @@ class JraftNodeTest {
                         listener)) {
             await().until(consensus::isReadyLeader);
             long startNanos = System.nanoTime();
-            consensus.propose(RecordingStateMachine.command(1, 0)).join();
+            consensus.propose(RecordingStateMachine.command(1, 0), ANY_TERM).join();
             assertThat(commitNanos.get()).isBetween(1L, System.nanoTime() - startNanos);
         }
         assertThat(events).containsExactly("started", "won", "committed");
@@ -464,9 +481,10 @@ class JraftNodeTest {
                         (reason, cause) -> stopped.compareAndSet(null, reason + ": " + cause.getMessage()),
                         new RaftListener() {})) {
             await().until(consensus::isReadyLeader);
-            Object index =
-                    consensus.propose(RecordingStateMachine.command(1, 0)).join();
-            assertThat(kind(consensus.propose(RecordingStateMachine.command(2, 0))))
+            Object index = consensus
+                    .propose(RecordingStateMachine.command(1, 0), ANY_TERM)
+                    .join();
+            assertThat(kind(consensus.propose(RecordingStateMachine.command(2, 0), ANY_TERM)))
                     .isEqualTo(Kind.UNKNOWN);
             assertThat(stopped.get()).isEqualTo("failed to apply Raft log entry " + ((long) index + 1) + ": version 9");
         }
@@ -548,7 +566,7 @@ class JraftNodeTest {
     private static void write(TestServer server, int from, int to) {
         List<CompletableFuture<Object>> proposals = new ArrayList<>();
         for (int i = from; i < to; i++) {
-            proposals.add(server.consensus.propose(RecordingStateMachine.command(i, 100)));
+            proposals.add(server.consensus.propose(RecordingStateMachine.command(i, 100), ANY_TERM));
             if (proposals.size() == 1000 || i == to - 1) {
                 proposals.forEach(CompletableFuture::join);
                 proposals.clear();

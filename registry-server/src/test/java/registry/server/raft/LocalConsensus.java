@@ -41,8 +41,8 @@ public final class LocalConsensus extends StubConsensus {
     }
 
     @Override
-    public synchronized CompletableFuture<Object> propose(byte[] command) {
-        if (!leading) {
+    public synchronized CompletableFuture<Object> propose(byte[] command, long onlyTerm) {
+        if (!leading || (onlyTerm != ANY_TERM && onlyTerm != term)) {
             return CompletableFuture.failedFuture(ApiException.noLeader());
         }
         var result = new CompletableFuture<Object>();

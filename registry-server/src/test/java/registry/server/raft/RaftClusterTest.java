@@ -4,6 +4,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static registry.server.raft.ReplicatedLog.ANY_TERM;
 import static registry.testsupport.Waits.WAIT_SECONDS;
 import static registry.testsupport.Waits.awaitWakeUp;
 
@@ -130,7 +131,7 @@ class RaftClusterTest {
                                 Optional::isPresent)
                         .orElseThrow();
 
-                assertThat(newLeader.consensus.propose(RecordingStateMachine.command(1, 0)))
+                assertThat(newLeader.consensus.propose(RecordingStateMachine.command(1, 0), ANY_TERM))
                         .failsWithin(Duration.ZERO)
                         .withThrowableThat()
                         .withMessageContaining("No cluster leader");
@@ -261,7 +262,7 @@ class RaftClusterTest {
         }
         await().until(() -> members.values().stream()
                 .filter(member -> !member.consensus.isLeader())
-                .map(member -> member.consensus.propose(RecordingStateMachine.command(1, 1)))
+                .map(member -> member.consensus.propose(RecordingStateMachine.command(1, 1), ANY_TERM))
                 .allMatch(CompletableFuture::isCompletedExceptionally));
     }
 
@@ -333,7 +334,7 @@ class RaftClusterTest {
     void consistentReadOnLeaderDoesNotWaitForUnacknowledgedCommand() throws Exception {
         Member leader = leader();
         synchronized (leader.stateMachine) {
-            var write = leader.consensus.propose(RecordingStateMachine.command(0, 0));
+            var write = leader.consensus.propose(RecordingStateMachine.command(0, 0), ANY_TERM);
             await().until(() -> others(leader).getFirst().stateMachine.numbers().length == 1);
 
             leader.consensus.readIndex().get(WAIT_SECONDS, SECONDS);
@@ -350,7 +351,9 @@ class RaftClusterTest {
         await().ignoreExceptions()
                 .untilAsserted(() -> follower.consensus.readIndex().get());
         synchronized (follower.stateMachine) {
-            leader.consensus.propose(RecordingStateMachine.command(0, 0)).get(WAIT_SECONDS, SECONDS);
+            leader.consensus
+                    .propose(RecordingStateMachine.command(0, 0), ANY_TERM)
+                    .get(WAIT_SECONDS, SECONDS);
 
             CompletableFuture<Void> read = follower.consensus.readIndex();
 
@@ -366,7 +369,7 @@ class RaftClusterTest {
         others(leader).forEach(Member::stop);
 
         CompletableFuture<Void> read = leader.consensus.readIndex();
-        CompletableFuture<Object> write = leader.consensus.propose(RecordingStateMachine.command(1, 0));
+        CompletableFuture<Object> write = leader.consensus.propose(RecordingStateMachine.command(1, 0), ANY_TERM);
 
         await().until(() -> read.isDone() && write.isDone());
         assertThat(read).isCompletedExceptionally();
@@ -583,7 +586,7 @@ class RaftClusterTest {
         }
         List<CompletableFuture<Object>> proposals = new ArrayList<>();
         for (int i = 1; i < 30; i++) {
-            proposals.add(leader.consensus.propose(RecordingStateMachine.command(i, 400_000)));
+            proposals.add(leader.consensus.propose(RecordingStateMachine.command(i, 400_000), ANY_TERM));
         }
         proposals.forEach(proposal -> proposal.orTimeout(WAIT_SECONDS, SECONDS).join());
         assertThat(leader.stateMachine.leadingTerm()).isEqualTo(term);
@@ -602,7 +605,8 @@ class RaftClusterTest {
             await().until(() -> member.stateMachine.numbers().length == 16);
         }
         write(leader, 16, 17, RaftConnections.MAX_COMMAND_BYTES - Long.BYTES);
-        assertThat(leader.consensus.propose(RecordingStateMachine.command(17, RaftConnections.MAX_COMMAND_BYTES)))
+        assertThat(leader.consensus.propose(
+                        RecordingStateMachine.command(17, RaftConnections.MAX_COMMAND_BYTES), ANY_TERM))
                 .isCompletedExceptionally();
         for (Member member : members.values()) {
             await().until(() -> member.stateMachine.numbers().length == 17);
@@ -648,7 +652,8 @@ class RaftClusterTest {
         for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
             Member current = target;
             List<CompletableFuture<Object>> proposals = missing.stream()
-                    .map(number -> current.consensus.propose(RecordingStateMachine.command(number, paddingBytes)))
+                    .map(number ->
+                            current.consensus.propose(RecordingStateMachine.command(number, paddingBytes), ANY_TERM))
                     .toList();
             if (proposals.stream().allMatch(RaftClusterTest::isAcknowledged)) {
                 return;

@@ -37,6 +37,7 @@ import registry.rpc.transport.Transport;
 import registry.server.ServerRoutes;
 import registry.server.TestServer;
 import registry.server.kv.KvEndpoint;
+import registry.server.session.SessionEndpoint;
 
 class RpcServerTest {
     private static final String LEADER = "127.0.0.1:8300";
@@ -120,12 +121,18 @@ class RpcServerTest {
 
     @Test
     void chargesWriteOfClosedConnectionUntilItEnds() throws IOException {
-        assertChargedUntilEnd(server.writes.forSize(Long.MAX_VALUE), write(100_000));
+        assertChargedUntilEnd(server.writes.forWrite(Long.MAX_VALUE, false), write(100_000));
     }
 
     @Test
     void chargesSmallWriteOfClosedConnectionUntilItEnds() throws IOException {
-        assertChargedUntilEnd(server.writes.forSize(0), write(15_000));
+        assertChargedUntilEnd(server.writes.forWrite(0, false), write(15_000));
+    }
+
+    @Test
+    void chargesRenewalToItsOwnQuota() throws IOException {
+        assertChargedUntilEnd(
+                server.writes.forWrite(0, true), ServerRequest.of(SessionEndpoint.RENEW, Credential.NONE, "id"));
     }
 
     @Test
@@ -133,7 +140,7 @@ class RpcServerTest {
         leader.response.complete(ApiResponse.json(Json.write(true)));
         transport.serve(server.service("n1"));
         InetSocketAddress address = transport.listen(new InetSocketAddress(LOOPBACK, 0));
-        ClientQuota large = server.writes.forSize(Long.MAX_VALUE);
+        ClientQuota large = server.writes.forWrite(Long.MAX_VALUE, false);
         try (var client = new Transport(() -> "", null)) {
             TestServer.Pending queued;
             try (var _ = large.acquire(LOOPBACK, Long.MAX_VALUE)) {

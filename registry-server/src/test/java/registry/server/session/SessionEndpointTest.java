@@ -189,19 +189,20 @@ class SessionEndpointTest {
     }
 
     @Test
-    void slowCreationAndRenewalCountTheirTtlFromTheResponse() {
+    void stalledDiskDelaysNoRenewalAndCreationCountsItsTtlFromTheResponse() {
         awaitLeaderTasks();
         String renewed = create("", "10s", 0);
         String abandoned = create("", "10s", 0);
         test.consensus.stall();
-        CompletableFuture<String> renewal = propose(() -> test.session("renew", renewed));
         CompletableFuture<String> creation = propose(() -> create("", "10s", 0));
-        advanceClock(Duration.ofSeconds(27));
-        await().alias("expiry proposed").until(() -> test.consensus.uncommitted() == 3);
+        for (int i = 0; i < 3; i++) {
+            advanceClock(Duration.ofSeconds(9));
+            assertThat(test.session("renew", renewed)).contains(renewed);
+        }
+        await().alias("expiry proposed").until(() -> test.consensus.uncommitted() == 2);
 
         test.consensus.resume();
 
-        assertThat(renewal.join()).contains(renewed);
         String created = creation.join();
         assertThat(exists(abandoned)).isFalse();
         advanceClock(Duration.ofMillis(19_999));

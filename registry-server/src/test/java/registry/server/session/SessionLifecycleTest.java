@@ -3,7 +3,6 @@ package registry.server.session;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -17,13 +16,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.CatalogRegistration;
 import registry.api.KvWrite;
 import registry.api.json.Json;
-import registry.common.task.Clock;
 import registry.server.TestServer;
 import registry.server.catalog.CatalogOp;
 import registry.server.fsm.Fsm;
 import registry.server.state.State;
-import registry.server.state.StateStore;
-import registry.server.state.StateWatches;
 
 /** Tests when a session is created, when it ends, and when it must not end. */
 class SessionLifecycleTest {
@@ -41,7 +37,7 @@ class SessionLifecycleTest {
         setCheck("y", "disk", "passing");
     }
 
-    /** The leader can propose an expiry while a renewal is ahead of it in the Raft log. */
+    /** In the log of an earlier version, the leader can propose an expiry while a renewal is ahead of it. */
     @Test
     void expiryEndsOnlySessionsThatAreStillDue() {
         String renewed = create("'TTL':'10s'");
@@ -62,35 +58,6 @@ class SessionLifecycleTest {
         assertThat(ids(state)).containsExactlyInAnyOrder(renewed, withoutTtl);
         state = Fsm.after(state, state.index() + 1, deadline + 20_000, expire);
         assertThat(ids(state)).containsExactly(withoutTtl);
-    }
-
-    /** A new leader has seen no renewal, and has only the replicated deadlines. */
-    @Test
-    void newLeaderConsidersASessionDueOnlyAtItsDeadline() {
-        String id = create("'TTL':'10s'");
-        create("'TTL':''");
-        var store = new StateStore(new StateWatches(_ -> {}));
-        store.replace(test.state());
-        long deadline = store.current().get(SessionTable.SESSIONS, id).deadline();
-
-        assertThat(new SessionTimers(store, () -> deadline - 1, Clock.SYSTEM).due())
-                .isEmpty();
-        assertThat(new SessionTimers(store, () -> deadline, Clock.SYSTEM).due()).containsExactly(id);
-    }
-
-    @Test
-    void newLeaderRestartsEveryTtlOnce() {
-        String id = create("'TTL':'10s'");
-        test.nanos.addAndGet(Duration.ofSeconds(19).toNanos());
-        test.put("advances the cluster time", "");
-        long now = test.state().time();
-
-        test.consensus.depose();
-        test.consensus.elect();
-
-        await().until(() -> test.state().get(SessionTable.SESSIONS, id).deadline() == now + 20_000);
-        test.nanos.addAndGet(Duration.ofSeconds(20).toNanos());
-        await().until(() -> ids(test.state()).isEmpty());
     }
 
     @Test

@@ -2,141 +2,192 @@ package registry.server.session;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static registry.server.session.SimulatedServers.GRACE;
 
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Supplier;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import registry.api.ApiException;
-import registry.api.Session;
-import registry.common.task.VirtualClock;
-import registry.server.state.State;
-import registry.server.state.StateStore;
-import registry.server.state.StateWatches;
-import registry.server.state.Tx;
+import registry.common.acl.Authorizer;
+import registry.common.acl.CompiledPolicy;
+import registry.server.session.SimulatedServers.Server;
 
+/** Tests each rule of {@link SessionTimers} with the events that need it. */
 class SessionTimersTest {
-    private static final String ID = "session";
-    private static final long GRACE_MILLIS = 20_000;
+    private final SimulatedServers servers = new SimulatedServers();
+    private final Server first = servers.all.get(0);
+    private final Server second = servers.all.get(1);
+    private final String id = servers.create();
 
-    private final AtomicLong time = new AtomicLong();
-    private final StateStore store = new StateStore(new StateWatches(_ -> {}));
-    private final VirtualClock clock = new VirtualClock();
-    private final SessionTimers timers = new SessionTimers(store, time::get, clock);
+    @Test
+    void renewalsKeepSessionWhileDisksStall() {
+        servers.stallDisks();
+        renewFor(Duration.ofMinutes(1));
+        servers.resumeDisks();
 
-    @BeforeEach
-    void createSession() {
-        storeSession(GRACE_MILLIS);
+        assertExpiresAfter(GRACE);
     }
 
     @Test
-    void sessionIsNotDueUntilItsLastConcurrentRenewalEnds() {
-        List<String> dueDuringRenewal = timers.renewing(ID, () -> {
-            renewAt(1_000);
-            time.set(60_000);
-            return timers.due();
-        });
+    void followerDoesNotRenew() {
+        second.follow();
 
-        assertThat(dueDuringRenewal).isEmpty();
-        assertDueAt(60_000 + GRACE_MILLIS);
+        assertThat(second.renew(id)).isFalse();
     }
 
     @Test
-    void sessionIsNotDueWhileItsCreationIsInProgress() {
-        removeSession();
+    void replacedLeaderDoesNotRenew() {
+        servers.elect(second, true);
 
-        List<String> dueDuringCreation = timers.renewing(ID, () -> {
-            assertThat(timers.due()).isEmpty();
-            storeSession(GRACE_MILLIS);
-            time.set(60_000);
-            return timers.due();
-        });
-
-        assertThat(dueDuringCreation).isEmpty();
-        assertDueAt(60_000 + GRACE_MILLIS);
+        assertThat(first.renew(id)).isFalse();
     }
 
-    /** A renewal fails, for example, when the server loses leadership. */
     @Test
-    void failedRenewalDoesNotKeepSessionForever() {
-        time.set(5_000);
-        Supplier<String> failure = () -> {
-            throw ApiException.rejected("leadership lost");
+    void renewalFailsIfItsTermEndsDuringConfirmation() {
+        servers.afterConfirmation = () -> {
+            servers.elect(second, true);
+            servers.elect(first, true);
         };
 
-        assertThatThrownBy(() -> timers.renewing(ID, failure)).hasMessage("leadership lost");
-
-        assertDueAt(5_000 + GRACE_MILLIS);
+        assertThat(first.renew(id)).isFalse();
     }
 
     @Test
-    void slowRenewalThatEndsDuringLeadershipTransferCountsFromItsEnd() {
-        time.set(5_000);
-        storeSession(5_000 + GRACE_MILLIS);
+    void renewalsAreRejectedAfterExpirationTimedOut() {
+        servers.stallDisks();
+        servers.clock.advance(GRACE);
+        for (int i = 0; i < 3; i++) {
+            assertThat(first.runTask()).isFalse();
+            assertThat(first.renew(id)).isFalse();
+        }
 
-        timers.renewing(ID, () -> {
-            clock.advance(Duration.ofSeconds(25));
-            return ID;
-        });
+        servers.resumeDisks();
 
-        assertDueAt(30_000 + GRACE_MILLIS);
+        assertThat(servers.sessions()).isEmpty();
     }
 
     @Test
-    void timerOfEarlierTermDoesNotOverrideRenewalByAnotherLeader() {
-        renewAt(5_000);
+    void rejectedRenewalExtendsNothing() {
+        servers.clock.advance(GRACE.dividedBy(2));
+        servers.afterConfirmation = first::stopLeading;
+        assertThat(first.renew(id)).isFalse();
+        first.startLeading();
 
-        storeSession(90_000);
-
-        assertDueAt(90_000);
+        assertExpiresAfter(GRACE.dividedBy(2));
     }
 
     @Test
-    void restoredSessionDoesNotInheritTimerOfRemovedSession() {
-        renewAt(5_000);
-        removeSession();
-        assertThat(timers.exists(ID)).isFalse();
-        assertThat(timers.due()).isEmpty();
+    void decisionToExpireDoesNotOutliveItsTerm() {
+        servers.clock.advance(GRACE);
+        servers.afterDecision = () -> {
+            servers.elect(second, true);
+            renewFor(Duration.ofMinutes(1));
+            // The command stores the cluster time, which is now long past the session's stored deadline.
+            second.propose(new SessionOp.Destroy("other"));
+            servers.elect(first, true);
+        };
 
-        storeSession(10_000);
+        first.runTask();
 
-        assertDueAt(10_000);
+        assertExpiresAfter(GRACE);
     }
 
     @Test
-    void renewalOfRemovedSessionLeavesNoTimer() {
-        renewAt(5_000);
-        removeSession();
-        renewAt(6_000);
+    void restoreRestartsTtlOfExistingSession() {
+        byte[] snapshot = snapshotWithPastDeadline();
+        servers.clock.advance(GRACE.minusSeconds(1));
 
-        storeSession(10_000);
+        servers.restore(snapshot);
 
-        assertDueAt(10_000);
+        assertExpiresAfter(GRACE);
     }
 
-    private void renewAt(long millis) {
-        time.set(millis);
-        timers.renewing(ID, () -> ID);
+    @Test
+    void restoreRestartsTtlOfSessionThatExpiredInTheSameTerm() {
+        byte[] snapshot = snapshotWithPastDeadline();
+        assertExpiresAfter(GRACE);
+
+        servers.restore(snapshot);
+
+        assertThat(first.renew(id)).isTrue();
+        assertExpiresAfter(GRACE);
     }
 
-    private void assertDueAt(long millis) {
-        assertThat(timers.nextDeadline()).hasValue(millis);
-        time.set(millis - 1);
-        assertThat(timers.due()).isEmpty();
-        time.set(millis);
-        assertThat(timers.due()).containsExactly(ID);
+    @Test
+    void newLeaderRestartsTtlOfSessionWhoseStoredDeadlineHasPassed() {
+        snapshotWithPastDeadline();
+
+        servers.elect(second, true);
+
+        assertExpiresAfter(GRACE);
     }
 
-    private void storeSession(long deadline) {
-        var session = new Session(ID, "", "x", 0, Session.RELEASE, "10s", List.of(), null, 1, 1);
-        var tx = new Tx(State.empty(), 1, 0);
-        tx.put(SessionTable.SESSIONS, new SessionRow(session, GRACE_MILLIS, deadline));
-        store.replace(tx.after());
+    /** Cluster time restarts at the last command, so it is an hour behind in the new term. */
+    @Test
+    void timerDoesNotSurviveItsTerm() {
+        renewFor(Duration.ofHours(1));
+
+        servers.elect(first, true);
+
+        assertExpiresAfter(GRACE);
     }
 
-    private void removeSession() {
-        store.replace(State.empty());
+    /** During a transfer, the cluster time is that of the last command. */
+    @Test
+    void failedLeadershipTransferDoesNotShortenRenewal() {
+        renewFor(Duration.ofMinutes(1));
+        servers.clock.advance(GRACE.minusSeconds(1));
+        servers.afterConfirmation = first::stopLeading;
+
+        boolean isRenewed = first.renew(id);
+        first.startLeading();
+
+        assertExpiresAfter(isRenewed ? GRACE : Duration.ofSeconds(1));
+    }
+
+    @Test
+    void renewalNeedsPermissionForSessionThatAppearsDuringConfirmation() {
+        byte[] snapshot = servers.saveSnapshot();
+        first.propose(new SessionOp.Destroy(id));
+        servers.afterConfirmation = () -> servers.restore(snapshot);
+        var withoutRules = new Authorizer("token", CompiledPolicy.of(List.of(), false));
+
+        assertThatThrownBy(() -> first.renewAs(withoutRules, id)).hasMessageContaining("Permission denied");
+    }
+
+    @Test
+    void onlyLeaderReportsTimeSinceRenewal() {
+        renewFor(Duration.ofMinutes(1));
+        servers.clock.advance(Duration.ofSeconds(7));
+        assertThat(first.sinceRenewal(id)).hasSeconds(7);
+        assertThat(first.sinceRenewal("unknown")).isZero();
+
+        first.stopLeading();
+        assertThat(first.sinceRenewal(id)).isZero();
+        servers.elect(first, true);
+        assertThat(first.sinceRenewal(id)).isZero();
+    }
+
+    private byte[] snapshotWithPastDeadline() {
+        renewFor(Duration.ofMinutes(1));
+        first.propose(new SessionOp.Destroy("other"));
+        return servers.saveSnapshot();
+    }
+
+    private void renewFor(Duration time) {
+        for (int seconds = 0; seconds < time.toSeconds(); seconds += 10) {
+            servers.clock.advance(Duration.ofSeconds(10));
+            servers.leader.runTask();
+            assertThat(servers.leader.renew(id)).isTrue();
+        }
+    }
+
+    private void assertExpiresAfter(Duration time) {
+        servers.leader.runTask();
+        servers.clock.advance(time.minusMillis(1));
+        servers.leader.runTask();
+        assertThat(servers.sessions()).as("before the deadline").contains(id);
+        servers.clock.advance(Duration.ofMillis(1));
+        servers.leader.runTask();
+        assertThat(servers.sessions()).as("at the deadline").doesNotContain(id);
     }
 }
