@@ -67,7 +67,6 @@ public final class JraftNode implements AutoCloseable {
     private static final int MAX_PENDING_LARGE_BYTES = 4 << 20;
     private static final long SHUTDOWN_SNAPSHOT_THRESHOLD_BYTES = 256 << 10;
     private static final int SHUTDOWN_SNAPSHOT_TIMEOUT_SECONDS = 30;
-    private static final int READ_INDEX_TIMEOUT_SECONDS = 2;
 
     /** Disables JRaft's timer, which would keep each completed read in memory until it fires. */
     private static final int NO_TIMEOUT = -1;
@@ -313,7 +312,7 @@ public final class JraftNode implements AutoCloseable {
         } catch (IllegalStateException shutDown) {
             read.completeExceptionally(ApiException.noLeader());
         }
-        return read.orTimeout(READ_INDEX_TIMEOUT_SECONDS, TimeUnit.SECONDS)
+        return read.orTimeout(RaftNode.READ_INDEX_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
                 .exceptionallyCompose(_ -> CompletableFuture.failedFuture(ApiException.noLeader()));
     }
 

@@ -87,7 +87,8 @@ public final class JraftRpcFactory implements RaftRpcFactory {
         public void invokeAsync(
                 Endpoint peer, Object request, InvokeContext context, InvokeCallback callback, long timeoutMillis)
                 throws RemotingException {
-            connections().call(peer.getIp(), (Message) request, callback, timeoutMillis);
+            long timeout = Math.max(timeoutMillis, RaftNode.MIN_REQUEST_TIMEOUT_MILLIS.orElse(0L));
+            connections().call(peer.getIp(), (Message) request, callback, timeout);
         }
     }
 }

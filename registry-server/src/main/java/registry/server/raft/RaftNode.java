@@ -20,6 +20,14 @@ import org.jspecify.annotations.Nullable;
  * on a server with a hung disk, including the updates of its own health checks.
  */
 final class RaftNode extends NodeImpl {
+    static final long READ_INDEX_TIMEOUT_MILLIS = 2_000;
+
+    /**
+     * The shortest timeout for the requests that the current thread sends. JRaft would give the heartbeats of a read
+     * index only half an election timeout, so a leader on a slow link could commit writes, but renew no session.
+     */
+    static final ScopedValue<Long> MIN_REQUEST_TIMEOUT_MILLIS = ScopedValue.newInstance();
+
     private static final long LOCK_TIMEOUT_MILLIS = 1_000;
 
     /**
@@ -50,7 +58,7 @@ final class RaftNode extends NodeImpl {
     @Override
     public void handleReadIndexRequest(ReadIndexRequest request, RpcResponseClosure<ReadIndexResponse> done) {
         boolean isFromFollower = request.hasPeerId();
-        super.handleReadIndexRequest(request, new RpcResponseClosure<>() {
+        var closure = new RpcResponseClosure<ReadIndexResponse>() {
             @Override
             public void setResponse(ReadIndexResponse response) {
                 boolean isCurrent = !isFromFollower && hasAppliedEarlierTerms.getAsBoolean();
@@ -61,7 +69,9 @@ final class RaftNode extends NodeImpl {
             public void run(Status status) {
                 done.run(status);
             }
-        });
+        };
+        ScopedValue.where(MIN_REQUEST_TIMEOUT_MILLIS, READ_INDEX_TIMEOUT_MILLIS)
+                .run(() -> super.handleReadIndexRequest(request, closure));
     }
 
     /**
