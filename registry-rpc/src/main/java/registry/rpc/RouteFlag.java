@@ -67,6 +67,10 @@ public enum RouteFlag {
      * to stream the log.
      */
     WAITS,
+    /** The route has {@link #READ} or {@link #WAITS}, but does not support blocking queries. */
+    NEVER_BLOCKS,
+    /** The route's blocking queries use {@code ?hash} instead of {@code ?index}. */
+    BLOCKS_ON_HASH,
     /** The route takes check results. Small ones never wait behind other writes. */
     CHECK_UPDATE,
     /** The write renews a session. It never waits for the disk: it has its own queue, and its outcome is not stored. */

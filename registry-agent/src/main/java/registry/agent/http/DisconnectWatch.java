@@ -18,6 +18,11 @@ import org.eclipse.jetty.util.Callback;
  * <p>Jetty does not read from an HTTP/1 connection while a request is being handled, so it would not notice a FIN or
  * RST until it writes the response. This class watches the socket for input during that time. Any bytes that arrive
  * belong to the next pipelined request and are passed to the connection's buffer.
+ *
+ * <p>A close cannot be distinguished from a half-close, after which the client still reads. Most requests therefore
+ * only stop waiting, and get a response. For a blocking query, that would repeat the read for every watch of an
+ * application that exits, so the watch closes the connection instead, which {@linkplain RequestThread abandons} the
+ * request. It does not do so if pipelined requests are waiting, because they must be served in order.
  */
 final class DisconnectWatch implements Callback {
     /**
@@ -31,6 +36,7 @@ final class DisconnectWatch implements Callback {
     private final EndPoint endPoint;
     private final Connection connection;
     private final RequestMemory memory;
+    private final boolean isBlockingQuery;
     private final Runnable onDisconnect;
     private final Runnable onFull;
 
@@ -46,8 +52,10 @@ final class DisconnectWatch implements Callback {
 
     private volatile boolean hasPipelined;
 
-    private DisconnectWatch(Request request, RequestMemory memory, Runnable onDisconnect, Runnable onFull) {
+    private DisconnectWatch(
+            Request request, RequestMemory memory, boolean isBlockingQuery, Runnable onDisconnect, Runnable onFull) {
         this.memory = memory;
+        this.isBlockingQuery = isBlockingQuery;
         this.onFull = onFull;
         connection = request.getConnectionMetaData().getConnection();
         endPoint = connection.getEndPoint();
@@ -59,12 +67,13 @@ final class DisconnectWatch implements Callback {
      * Starts watching an HTTP/1 connection. Must be called after the request's body has been read, and before the
      * response is written. The actions must not block, and may be called after the response has been sent.
      *
-     * @param onDisconnect called when the client closes or half-closes the connection
+     * @param onDisconnect called when the client closes or half-closes the connection, unless the watch closes it
      * @param onFull called when pipelined requests have filled the buffer. A disconnect is then not detected until the
      *     response is written.
      */
-    static void start(Request request, RequestMemory memory, Runnable onDisconnect, Runnable onFull) {
-        var watch = new DisconnectWatch(request, memory, onDisconnect, onFull);
+    static void start(
+            Request request, RequestMemory memory, boolean isBlockingQuery, Runnable onDisconnect, Runnable onFull) {
+        var watch = new DisconnectWatch(request, memory, isBlockingQuery, onDisconnect, onFull);
         watch.keepPipelined();
         request.addHttpStreamWrapper(stream -> new StopOnCompletion(stream, watch));
         watch.arm();
@@ -119,9 +128,17 @@ final class DisconnectWatch implements Callback {
     @Override
     public void succeeded() {
         if (readAhead()) {
-            onDisconnect.run();
+            disconnected();
         }
         chargePipelined();
+    }
+
+    private void disconnected() {
+        if (isBlockingQuery && !hasPipelined) {
+            endPoint.close();
+        } else {
+            onDisconnect.run();
+        }
     }
 
     private void chargePipelined() {
@@ -133,7 +150,7 @@ final class DisconnectWatch implements Callback {
     @Override
     public void failed(Throwable cause) {
         if (cause != RESPONSE_COMPLETED) {
-            onDisconnect.run();
+            disconnected();
         }
     }
 

@@ -21,8 +21,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
-import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.server.catalog.CatalogEndpoint;
 
 /**
  * Tests that a blocking query is canceled when its client disconnects, without affecting other clients or later
@@ -64,6 +64,10 @@ class ClientDisconnectTest {
             api.servers.change();
             assertThat(staying.response().header("X-Consul-Index")).isEqualTo("8");
         }
+        awaitWakeUp().until(() -> api.http.blockingQueries.used() == 0);
+        assertThat(api.servers.requests)
+                .filteredOn(request -> request.route() == CatalogEndpoint.NODES)
+                .hasSize(3);
     }
 
     /**
@@ -78,19 +82,6 @@ class ClientDisconnectTest {
             awaitBlockedQueries(1);
         }
         awaitBlockedQueries(0);
-    }
-
-    @Test
-    void respondsImmediatelyOnHalfClose() throws IOException {
-        try (Wire wire = api.wire()) {
-            wire.get(BLOCKING_QUERY + "7");
-            awaitBlockedQueries(1);
-            wire.socket.shutdownOutput();
-            var response = wire.response();
-            assertThat(response.status()).isEqualTo(200);
-            assertThat(response.header("X-Consul-Index")).isEqualTo("7");
-            assertThat(wire.isClosed()).isTrue();
-        }
     }
 
     @Test
@@ -200,21 +191,6 @@ class ClientDisconnectTest {
             assertThat(wire.response().header("X-Consul-Index")).isEqualTo("8");
             wire.get("/v1/kv/none");
             assertThat(wire.response().status()).isEqualTo(404);
-        }
-    }
-
-    @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "Content-Length: 1\r\n\r\nx",
-                "Transfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\nTrailer: a\r\n\r\n"
-            })
-    void respondsOnHalfCloseAfterBody(String rest) throws IOException {
-        try (Wire wire = api.wire()) {
-            wire.send("GET " + BLOCKING_QUERY + "7 HTTP/1.1\r\nHost: localhost\r\n" + rest);
-            awaitBlockedQueries(1);
-            wire.socket.shutdownOutput();
-            assertThat(wire.response().header("X-Consul-Index")).isEqualTo("7");
         }
     }
 

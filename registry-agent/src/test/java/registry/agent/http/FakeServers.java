@@ -44,6 +44,9 @@ final class FakeServers implements ServerClient {
     /** Whether to simulate busy servers. If true, even non-blocking reads wait until the index changes. */
     volatile boolean busy;
 
+    /** The remote datacenters, which have the same data as the local one. */
+    volatile List<String> datacenters = List.of();
+
     /** A latch that writes wait for before they are applied. */
     volatile CountDownLatch writeBarrier = new CountDownLatch(0);
 
@@ -62,7 +65,7 @@ final class FakeServers implements ServerClient {
         if (failure != null) {
             throw failure;
         }
-        if (!request.datacenter().isEmpty()) {
+        if (!request.datacenter().isEmpty() && !datacenters.contains(request.datacenter())) {
             throw ApiException.noPathToDatacenter();
         }
         if (request.isWrite()) {

@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Test;
 import registry.common.limit.MemoryBudget;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
+import registry.server.catalog.CatalogEndpoint;
 
 /** Tests the API over HTTP/2 with the JDK client, which multiplexes requests on one connection. */
 class Http2Test {
@@ -96,6 +97,7 @@ class Http2Test {
         assertThat(response.headers().firstValue("X-Consul-Index")).hasValue("8");
         assertThat(client.send(get("/v1/kv/none"), BodyHandlers.ofString()).statusCode())
                 .isEqualTo(404);
+        assertReadOnce(401);
     }
 
     @Test
@@ -105,6 +107,14 @@ class Http2Test {
         awaitBlockedQueries(50);
         client.shutdownNow();
         awaitBlockedQueries(0);
+        assertReadOnce(50);
+    }
+
+    private void assertReadOnce(int queries) {
+        await().until(() -> api.http.blockingQueries.used() == 0);
+        assertThat(api.servers.requests)
+                .filteredOn(request -> request.route() == CatalogEndpoint.NODES)
+                .hasSize(queries);
     }
 
     @Test

@@ -49,7 +49,7 @@ public record QueryEndpoint(Proposer proposer, ReplicatedLog consensus, String d
 
     public static final ServerRoute<QueryEndpoint> EXECUTE = ServerRoute.query(
                     "/v1/query/*/execute", QueryEndpoint::execute, EXECUTION_PARAMS)
-            .with(RouteFlag.DISCOVERY, RouteFlag.UNCACHEABLE)
+            .with(RouteFlag.DISCOVERY, RouteFlag.UNCACHEABLE, RouteFlag.NEVER_BLOCKS)
             .with(new ExecuteOptions());
 
     /** The internal route that executes the {@link ServiceQuery} in the body on behalf of another datacenter. */
@@ -65,7 +65,8 @@ public record QueryEndpoint(Proposer proposer, ReplicatedLog consensus, String d
             ServerRoute.write("PUT", "/v1/query/", QueryEndpoint::update).timedAs(APPLY_TIMER),
             ServerRoute.write("DELETE", "/v1/query/", QueryEndpoint::delete).timedAs(APPLY_TIMER),
             ServerRoute.query("/v1/query/", QueryEndpoint::get).with(RouteFlag.DISCOVERY),
-            ServerRoute.query("/v1/query/*/explain", QueryEndpoint::explain).with(RouteFlag.DISCOVERY));
+            ServerRoute.query("/v1/query/*/explain", QueryEndpoint::explain)
+                    .with(RouteFlag.DISCOVERY, RouteFlag.NEVER_BLOCKS));
 
     /**
      * The options for executing a prepared query. If the query has a stored token, that token replaces the caller's.

@@ -192,6 +192,7 @@ final class ForwardingHandler {
         Duration maxStale = read.options().maxStale();
         boolean cacheable = usesCache(read);
         ApiResponse cached = cacheable ? agentCache.find(read.request()) : null;
+        RequestContext.throwIfAbandoned();
         if (cached != null && !isTooOld(cached, maxStale)) {
             return toHttpResponse(read, cached, true);
         }
@@ -247,12 +248,11 @@ final class ForwardingHandler {
         try {
             response = serverClient.call(request);
         } catch (InterruptedException e) {
-            boolean isWatched = request.minIndex() != 0 || request.params().containsKey("filter");
-            if (!isWatched || RequestContext.isAbandoned()) {
+            RequestContext.throwIfAbandoned();
+            if (request.minIndex() == 0 && !request.params().containsKey("filter")) {
                 throw e;
             }
-            // The interrupt means that the client has closed the connection. The client may have closed only its
-            // sending side and may still expect a response. Repeat the read without waiting for a change.
+            // DisconnectWatch has ended the wait, but the client may still expect a response.
             response = serverClient.call(request.waiting(request.minIndex(), MIN_WAIT_TIME), FINAL_READ_TIMEOUT);
             Thread.currentThread().interrupt();
         }

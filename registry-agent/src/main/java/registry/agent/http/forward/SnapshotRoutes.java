@@ -51,7 +51,7 @@ final class SnapshotRoutes {
 
     void addTo(RouteTable.Builder table) {
         RouteTable.Builder all = table.with(RequiredPermission.SERVERS);
-        all.add("GET", PATH, this::save, RouteFlag.READ);
+        all.add("GET", PATH, this::save, RouteFlag.READ, RouteFlag.NEVER_BLOCKS);
         all.add("PUT", PATH, this::restore, RouteFlag.UPLOAD);
     }
 

@@ -131,10 +131,10 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
      * Lists events. If the {@code index} parameter equals the current index of the list, blocks until that index
      * changes or the wait time elapses.
      */
-    private ApiResponse list(ApiRequest request) {
+    private ApiResponse list(ApiRequest request) throws InterruptedException {
         ReadOptions options = ReadOptions.of(request, config.queries(), false);
         String clientIndex = request.query().first("index");
-        if (!clientIndex.isEmpty() && !clientIndex.equals("0")) {
+        if (request.hasIndex()) {
             Duration requestedWait = ReadOptions.parseWait(request.query().first("wait"));
             LocalStateWatcher.await(
                     membership.events()::watch,

@@ -5,18 +5,20 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
+import registry.agent.http.route.RequestContext;
 
 /** A helper for blocking queries that wait for a change on this agent instead of on a server. */
 final class LocalStateWatcher {
     private LocalStateWatcher() {}
 
     /**
-     * Blocks until {@code changed} returns true, the timeout elapses, or the thread is interrupted. On an interrupt,
-     * the method returns normally, because a client that has only half-closed its connection still expects a response.
+     * Blocks until {@code changed} returns true, the timeout elapses, or the thread is interrupted.
      *
      * @param watch registers a listener for relevant changes and returns an action that removes it
+     * @throws InterruptedException only if the request is {@linkplain RequestContext#throwIfAbandoned abandoned}
      */
-    static void await(UnaryOperator<Runnable> watch, BooleanSupplier changed, Duration timeout) {
+    static void await(UnaryOperator<Runnable> watch, BooleanSupplier changed, Duration timeout)
+            throws InterruptedException {
         if (changed.getAsBoolean()) {
             return;
         }
@@ -30,6 +32,7 @@ final class LocalStateWatcher {
                 changes.drainPermits();
             }
         } catch (InterruptedException e) {
+            RequestContext.throwIfAbandoned();
             Thread.currentThread().interrupt();
         } finally {
             unwatch.run();

@@ -22,7 +22,7 @@ record MonitorRoutes(AgentControl control, String node) {
     private static final List<String> LEVELS = List.of("TRACE", "DEBUG", "INFO", "WARN", "ERR", "ERROR");
 
     void addTo(RouteTable.Builder table) {
-        table.with(PERMISSION).add("GET", "/v1/agent/monitor", this::monitor, RouteFlag.WAITS);
+        table.with(PERMISSION).add("GET", "/v1/agent/monitor", this::monitor, RouteFlag.WAITS, RouteFlag.NEVER_BLOCKS);
     }
 
     private ApiResponse monitor(ApiRequest request) {

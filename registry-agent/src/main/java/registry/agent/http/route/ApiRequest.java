@@ -80,12 +80,19 @@ public record ApiRequest(
         return isBlockingQuery() || (method.equals("GET") && query.has("filter"));
     }
 
-    /** Returns whether the request is a read that asks to wait for a change. */
+    /** Returns whether the request is a read that asks to wait for a change. See also {@link Route#blocks}. */
     public boolean isBlockingQuery() {
+        return method.equals("GET") && (hasIndex() || hasHash());
+    }
+
+    /** Returns whether the request has an {@code index} parameter other than 0. */
+    public boolean hasIndex() {
         String index = query.first("index");
-        return method.equals("GET")
-                && ((!index.isEmpty() && !index.equals("0"))
-                        || !query.first("hash").isEmpty());
+        return !index.isEmpty() && !index.equals("0");
+    }
+
+    public boolean hasHash() {
+        return !query.first("hash").isEmpty();
     }
 
     /** Returns a copy that is answered with the current data instead of waiting for a change. */

@@ -14,10 +14,12 @@ public final class RequestContext {
     }
 
     /**
-     * Returns whether a response can no longer be delivered. An interrupt alone does not prove that, because a client
-     * that has only half-closed its connection still expects one.
+     * Throws if a response can no longer be delivered. An interrupt alone does not prove that, because it also ends the
+     * wait of a client that still expects a response, for example one with pipelined requests.
      */
-    public static boolean isAbandoned() {
-        return ABANDONED.isBound() && ABANDONED.get().isCanceled();
+    public static void throwIfAbandoned() throws InterruptedException {
+        if (ABANDONED.isBound() && ABANDONED.get().isCanceled()) {
+            throw new InterruptedException();
+        }
     }
 }

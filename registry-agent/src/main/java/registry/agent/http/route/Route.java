@@ -20,6 +20,13 @@ public record Route(
         return !is(RouteFlag.READ) && !is(RouteFlag.WAITS) && !is(RouteFlag.FREQUENT);
     }
 
+    /** Returns whether this route serves the request as a blocking query. */
+    public boolean blocks(ApiRequest request) {
+        return (is(RouteFlag.READ) || is(RouteFlag.WAITS))
+                && !is(RouteFlag.NEVER_BLOCKS)
+                && (is(RouteFlag.BLOCKS_ON_HASH) ? request.hasHash() : request.hasIndex());
+    }
+
     public boolean is(RouteFlag flag) {
         return flags.contains(flag);
     }
