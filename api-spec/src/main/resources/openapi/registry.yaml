@@ -4479,20 +4479,17 @@ components:
         ServiceConnect: {type: object}
         CreateIndex: {type: integer, format: uint64, description: Raft index at which the object was created.}
         ModifyIndex: {type: integer, format: uint64, description: Raft index of the object's last change.}
-    HealthCheckDefinition:
+    CheckSettings:
       type: object
-      description: A check definition for an external monitoring tool to run. The servers store the definition but do not run the check.
+      description: The fields that all check definitions share. A duration is a string such as `10s` or a number of nanoseconds.
       properties:
-        Interval: {type: string, examples: [10s], description: Time between runs.}
-        Timeout: {type: string, examples: [10s], description: Timeout of one run.}
-        DeregisterCriticalServiceAfter:
+        TTL:
           type: string
           examples: [10s]
-          description: |-
-            Deregisters the service after the check has been critical for this long. The minimum is one minute.
+          description: The check becomes critical if it is not updated within this duration.
         HTTP: {type: string, description: URL of an HTTP check.}
-        Header: {type: [object, 'null'], description: 'HTTP headers, as a map from name to list of values.'}
         Method: {type: string, description: HTTP method. Defaults to `GET`.}
+        Header: {type: [object, 'null'], description: 'HTTP headers, as a map from name to list of values.'}
         Body: {type: string, description: HTTP request body.}
         DisableRedirects:
           type: boolean
@@ -4502,27 +4499,38 @@ components:
         TCP: {type: string, description: 'Address of a TCP check, as `host:port`.'}
         TCPUseTLS: {type: boolean, description: Whether the TCP check performs a TLS handshake.}
         UDP: {type: string, description: 'Address of a UDP check, as `host:port`.'}
-        OutputMaxSize: {type: integer, description: Maximum number of output bytes to store.}
+        GRPC: {type: string, description: 'Address of a gRPC check, as `host:port[/service]`.'}
+        GRPCUseTLS: {type: boolean, description: Whether the gRPC check uses TLS.}
+        H2PING: {type: string, description: 'Address of an HTTP/2 ping check, as `host:port`.'}
+        H2PingUseTLS:
+          type: boolean
+          description: Whether the HTTP/2 ping check uses TLS. Defaults to `true` on an agent, and to `false` in the catalog.
+        Shell: {type: string, description: Accepted for compatibility with Consul. Has no effect.}
+        DockerContainerID: {type: string, description: Container in which a Docker check runs its command.}
+        AliasService: {type: string, description: ID of the service instance whose health an alias check mirrors.}
+        AliasNode:
+          type: string
+          description: Node whose health an alias check mirrors. If `AliasService` is set, the check mirrors that service instance on the named node instead.
+        Interval: {type: string, examples: [10s], description: Time between runs.}
+        Timeout: {type: string, examples: [10s], description: Timeout of one run.}
+        DeregisterCriticalServiceAfter:
+          type: string
+          examples: [10s]
+          description: |-
+            Deregisters the service after the check has been critical for this long. The minimum is one minute.
+        OutputMaxSize: {type: integer, description: Maximum number of output bytes to store. A check can only lower the agent's limit.}
+    HealthCheckDefinition:
+      type: object
+      description: A check definition for an external monitoring tool to run. The servers store the definition but do not run the check.
+      allOf:
+        - $ref: '#/components/schemas/CheckSettings'
+      properties:
         ScriptArgs:
           type: array
           items: {type: string}
           description: Command and arguments of a script or Docker check.
-        DockerContainerID: {type: string, description: Container in which a Docker check runs its command.}
-        Shell: {type: string, description: Accepted for compatibility with Consul. Has no effect.}
-        GRPC: {type: string, description: 'Address of a gRPC check, as `host:port[/service]`.'}
-        GRPCUseTLS: {type: boolean, description: Whether the gRPC check uses TLS.}
-        H2PING: {type: string, description: 'Address of an HTTP/2 ping check, as `host:port`.'}
-        H2PingUseTLS: {type: boolean, description: Whether the HTTP/2 ping check uses TLS.}
         OSService: {type: string}
         SessionName: {type: string, description: Must be empty. Session checks are not supported.}
-        AliasNode:
-          type: string
-          description: Node whose health an alias check mirrors. If `AliasService` is set, the check mirrors that service instance on the named node instead.
-        AliasService: {type: string, description: ID of the service instance whose health an alias check mirrors.}
-        TTL:
-          type: string
-          examples: [10s]
-          description: The check becomes critical if it is not updated within this duration.
     HealthCheck:
       type: object
       description: A health check and its current status.
@@ -4795,59 +4803,22 @@ components:
           type: boolean
           description: Whether tags that are changed in the catalog take precedence over the agent's tags.
         ContentHash: {type: string, description: 'Hash of the definition, for blocking queries with `hash`.'}
+        Proxy: {type: object, description: 'Service mesh configuration. Stored and returned, but not used.'}
+        Connect: {type: object, description: 'Service mesh configuration. Stored and returned, but not used.'}
         Datacenter: {type: string, description: Name of the datacenter.}
     CheckDefinition:
       type: object
-      description: The definition of a check. A duration is a string such as `10s` or a number of nanoseconds.
+      description: The definition of a check that is registered on its own. `Name` is required, and `CheckID` is an alias of `ID`.
+      allOf:
+        - $ref: '#/components/schemas/ServiceCheckDefinition'
       required: [Name]
       properties:
         ID: {type: string, description: 'ID of the check, unique on its node. Defaults to `Name`. The IDs `serfHealth`, `_node_maintenance` and `_service_maintenance:*` are reserved.'}
-        Name: {type: string}
-        Notes: {type: string, description: Human-readable notes.}
-        ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
-        Status: {$ref: '#/components/schemas/CheckStatus'}
-        Token: {type: string, description: ACL token with which an alias check reads its target. The agent syncs a check to the catalog with the token of its service or node.}
-        TTL:
-          type: string
-          examples: [10s]
-          description: The check becomes critical if it is not updated within this duration.
-        HTTP: {type: string, description: URL of an HTTP check.}
-        Method: {type: string, description: HTTP method. Defaults to `GET`.}
-        Header: {type: [object, 'null'], description: 'HTTP headers, as a map from name to list of values.'}
-        Body: {type: string, description: HTTP request body.}
-        DisableRedirects:
-          type: boolean
-          description: Whether to treat a redirect as the final response instead of following it.
-        TLSServerName: {type: string, description: Server name to send as SNI and to verify in the certificate.}
-        TLSSkipVerify: {type: boolean, description: Whether to skip certificate verification.}
-        TCP: {type: string, description: 'Address of a TCP check, as `host:port`.'}
-        TCPUseTLS: {type: boolean, description: Whether the TCP check performs a TLS handshake.}
-        UDP: {type: string, description: 'Address of a UDP check, as `host:port`.'}
-        GRPC: {type: string, description: 'Address of a gRPC check, as `host:port[/service]`.'}
-        GRPCUseTLS: {type: boolean, description: Whether the gRPC check uses TLS.}
-        H2PING: {type: string, description: 'Address of an HTTP/2 ping check, as `host:port`.'}
-        H2PingUseTLS: {type: boolean, default: true, description: Whether the HTTP/2 ping check uses TLS.}
-        Args: {type: array, items: {type: string}, description: Command and arguments of a script or Docker check.}
-        Shell: {type: string, description: Accepted for compatibility with Consul. Has no effect.}
-        DockerContainerID: {type: string, description: Container in which a Docker check runs its command.}
-        AliasService: {type: string, description: ID of the service instance whose health an alias check mirrors.}
-        AliasNode:
-          type: string
-          description: Node whose health an alias check mirrors. If `AliasService` is set, the check mirrors that service instance on the named node instead.
-        Interval: {type: string, examples: [10s], description: Time between runs.}
-        Timeout: {type: string, examples: [10s], description: Timeout of one run.}
-        SuccessBeforePassing: {type: integer, description: Consecutive successes required before the check becomes passing.}
-        FailuresBeforeWarning: {type: integer, description: Consecutive failures before the check enters the warning state.}
-        FailuresBeforeCritical: {type: integer, description: Consecutive failures before the check becomes critical.}
-        DeregisterCriticalServiceAfter:
-          type: string
-          examples: [10s]
-          description: |-
-            Deregisters the service after the check has been critical for this long. The minimum is one minute.
-        OutputMaxSize: {type: integer, description: Maximum number of output bytes to store. A check can only lower the agent's limit.}
     ServiceCheckDefinition:
       type: object
       description: The definition of a check inside a service registration.
+      allOf:
+        - $ref: '#/components/schemas/CheckSettings'
       properties:
         CheckID: {type: string, description: 'ID of the check, unique on its node.'}
         Name: {type: string}
@@ -4855,44 +4826,10 @@ components:
         ServiceID: {type: string, description: ID of the service instance. Empty for a node check.}
         Status: {$ref: '#/components/schemas/CheckStatus'}
         Token: {type: string, description: ACL token with which an alias check reads its target. The agent syncs a check to the catalog with the token of its service or node.}
-        TTL:
-          type: string
-          examples: [10s]
-          description: The check becomes critical if it is not updated within this duration.
-        HTTP: {type: string, description: URL of an HTTP check.}
-        Method: {type: string, description: HTTP method. Defaults to `GET`.}
-        Header: {type: [object, 'null'], description: 'HTTP headers, as a map from name to list of values.'}
-        Body: {type: string, description: HTTP request body.}
-        DisableRedirects:
-          type: boolean
-          description: Whether to treat a redirect as the final response instead of following it.
-        TLSServerName: {type: string, description: Server name to send as SNI and to verify in the certificate.}
-        TLSSkipVerify: {type: boolean, description: Whether to skip certificate verification.}
-        TCP: {type: string, description: 'Address of a TCP check, as `host:port`.'}
-        TCPUseTLS: {type: boolean, description: Whether the TCP check performs a TLS handshake.}
-        UDP: {type: string, description: 'Address of a UDP check, as `host:port`.'}
-        GRPC: {type: string, description: 'Address of a gRPC check, as `host:port[/service]`.'}
-        GRPCUseTLS: {type: boolean, description: Whether the gRPC check uses TLS.}
-        H2PING: {type: string, description: 'Address of an HTTP/2 ping check, as `host:port`.'}
-        H2PingUseTLS: {type: boolean, default: true, description: Whether the HTTP/2 ping check uses TLS.}
         Args: {type: array, items: {type: string}, description: Command and arguments of a script or Docker check.}
-        Shell: {type: string, description: Accepted for compatibility with Consul. Has no effect.}
-        DockerContainerID: {type: string, description: Container in which a Docker check runs its command.}
-        AliasService: {type: string, description: ID of the service instance whose health an alias check mirrors.}
-        AliasNode:
-          type: string
-          description: Node whose health an alias check mirrors. If `AliasService` is set, the check mirrors that service instance on the named node instead.
-        Interval: {type: string, examples: [10s], description: Time between runs.}
-        Timeout: {type: string, examples: [10s], description: Timeout of one run.}
         SuccessBeforePassing: {type: integer, description: Consecutive successes required before the check becomes passing.}
         FailuresBeforeWarning: {type: integer, description: Consecutive failures before the check enters the warning state.}
         FailuresBeforeCritical: {type: integer, description: Consecutive failures before the check becomes critical.}
-        DeregisterCriticalServiceAfter:
-          type: string
-          examples: [10s]
-          description: |-
-            Deregisters the service after the check has been critical for this long. The minimum is one minute.
-        OutputMaxSize: {type: integer, description: Maximum number of output bytes to store. A check can only lower the agent's limit.}
     ServiceDefinition:
       type: object
       description: The definition of a service instance.
@@ -4917,6 +4854,8 @@ components:
           type: boolean
           description: Whether tags that are changed in the catalog take precedence over the agent's tags.
         Kind: {type: string, description: Service kind. Empty for a regular service.}
+        Proxy: {type: object, description: 'Service mesh configuration. Stored and returned, but not used.'}
+        Connect: {type: object, description: 'Service mesh configuration. Stored and returned, but not used.'}
         Token: {type: string, description: ACL token that the agent uses to sync the definition to the catalog.}
         Check: {$ref: '#/components/schemas/ServiceCheckDefinition'}
         Checks: {type: array, items: {$ref: '#/components/schemas/ServiceCheckDefinition'}}

@@ -150,6 +150,9 @@ record HttpApiPages(OpenApi api) {
                     if (!schema.getValue().has("properties")) {
                         page.paragraph("Type: " + type(schema.getValue()) + ".");
                     }
+                    for (JsonNode included : schema.getValue().path("allOf")) {
+                        page.paragraph("It has all fields of " + type(included) + ", and the following:");
+                    }
                     fieldTable(page, schema.getValue());
                 });
         return page.toString();

@@ -47,6 +47,7 @@ final class OpenApiIT {
     private static final String WRITES = """
             agentServiceRegister | 200 | | {"Name":"web","Port":80,"Tags":["v1"],"Meta":{"a":"b"},"Locality":{"Region":"r"},"TaggedAddresses":{"wan":{"Address":"10.0.0.1","Port":80}},"Check":{"CheckID":"ttl","TTL":"1h","Status":"passing"}} |
             agentServiceRegister | 200 | | {"Name":"db","Check":{"HTTP":"http://127.0.0.1:1/","Interval":"1h","Timeout":"1s"}} |
+            agentServiceRegister | 200 | | {"Name":"web","ID":"proxy","Kind":"connect-proxy","SocketPath":"/run/web","Proxy":{"DestinationServiceName":"db"},"Connect":{"Native":true}} |
             agentCheckRegister | 200 | | {"Name":"disk","TTL":"1h","Status":"passing"} |
             catalogRegister | 200 | | {"Node":"external","Address":"10.0.0.9","Service":{"Service":"web"},"Check":{"Name":"ping","Status":"warning","Definition":{"TCP":"10.0.0.9:80","Interval":"10s"}}} |
             catalogDeregister | 200 | | {"Node":"absent"} |
@@ -260,14 +261,21 @@ final class OpenApiIT {
     }
 
     /** Returns a copy of a schema that also rejects undocumented fields. */
-    private static JsonNode closed(JsonNode schema) {
+    private JsonNode closed(JsonNode schema) {
         JsonNode copy = schema.deepCopy();
         close(copy);
         return copy;
     }
 
-    private static void close(JsonNode node) {
-        node.forEach(OpenApiIT::close);
+    private void close(JsonNode node) {
+        // A closed schema would reject the fields of the other parts of an allOf, so merge the parts.
+        if (node instanceof ObjectNode schema && schema.has("allOf")) {
+            for (JsonNode included : schema.remove("allOf")) {
+                schema.withObjectProperty("properties")
+                        .setAll((ObjectNode) closed(api.resolve(included)).get("properties"));
+            }
+        }
+        node.forEach(this::close);
         if (node instanceof ObjectNode schema && schema.has("properties") && !schema.has("additionalProperties")) {
             schema.put("additionalProperties", false);
         }
