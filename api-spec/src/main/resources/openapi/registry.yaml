@@ -3874,6 +3874,9 @@ components:
     X-Consul-Effective-Consistency:
       description: The consistency mode that was used.
       schema: {type: string, enum: [leader, consistent, stale]}
+    X-Registry-Status:
+      description: 'Not in Consul. If the request has `X-Registry-Status: header`, status 401 or 404 is sent in this header of a response with status 200.'
+      schema: {type: integer, enum: [401, 404]}
   responses:
     BadRequest:
       description: The request is invalid. The response body states the reason.

@@ -69,6 +69,23 @@ final class UiIT {
     @AfterEach
     void assertNoBrowserErrors() {
         browser.assertNoErrors();
+        assertThat(browser.takeConsoleErrors())
+                .filteredOn(error -> !error.contains("//rebound."))
+                .isEmpty();
+    }
+
+    /** The agent reports missing keys with status 404, and disabled ACLs with 401. Browsers log both as errors. */
+    @ParameterizedTest
+    @CsvSource({
+        "haproxy,      .empty, registry-haproxy",
+        "kv/absent/,   .empty, There are no keys with this prefix",
+        "nodes/absent, .empty, This node is not registered.",
+        "acls,         .empty, ACLs are disabled",
+        "sign-in,      main p, ACLs are disabled"
+    })
+    void showsWhatIsAbsentWithoutConsoleErrors(String page, String selector, String text) {
+        open("#/" + page);
+        browser.awaitText(selector, text);
     }
 
     @Test
@@ -459,6 +476,7 @@ final class UiIT {
             Thread.startVirtualThread(() -> serveThenForward(server, page, target.httpPort()));
             browser.open("http://" + host + ":" + server.getLocalPort());
             browser.awaitText("body", server.getLocalPort() + ": [403]");
+            assertThat(browser.takeConsoleErrors()).anyMatch(error -> error.contains("status of 403"));
         }
     }
 

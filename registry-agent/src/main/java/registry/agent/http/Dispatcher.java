@@ -36,6 +36,7 @@ import registry.rpc.RouteFlag;
 final class Dispatcher {
     private static final Logger log = LoggerFactory.getLogger(Dispatcher.class);
     private static final byte[] UNKNOWN_TOKEN = ErrorTexts.ACL_NOT_FOUND.getBytes(UTF_8);
+    private static final String STATUS_HEADER = "X-Registry-Status";
     private final AgentConfig config;
     private final AclCache tokens;
     private final RequestFailureLog failures;
@@ -122,7 +123,20 @@ final class Dispatcher {
         if (latency != null) {
             latency.measureSince(startNanos);
         }
-        return response;
+        return withStatusInHeader(request, response);
+    }
+
+    /**
+     * Moves status 401 (ACLs are disabled) or 404 to a header if the client requests that. The web UI expects these
+     * results, but a browser logs every error status in its console.
+     */
+    private static ApiResponse withStatusInHeader(ApiRequest request, ApiResponse response) {
+        int status = response.status();
+        return (status == 401 || status == 404) && "header".equals(request.header(STATUS_HEADER))
+                ? response.withStatus(200)
+                        .with(STATUS_HEADER, Integer.toString(status))
+                        .with("Cache-Control", "no-store")
+                : response;
     }
 
     private void logUnknownToken(Route route, @Nullable InetAddress client) {

@@ -136,6 +136,22 @@ class DispatcherTest {
         }
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "/v1/kv/none,             header, 200, 404",
+        "/v1/agent/service/none,  header, 200, 404",
+        "/v1/kv/none,             other,  404,",
+        "/v1/kv/none?index=wrong, header, 400,",
+        "/v1/agent/services,      header, 200,"
+    })
+    void movesOnlyExpectedStatusToHeader(String target, String option, int status, String moved) throws IOException {
+        Wire.Response response = api.send("GET", target, "X-Registry-Status: " + option);
+
+        assertThat(response.status()).isEqualTo(status);
+        assertThat(response.header("X-Registry-Status")).isEqualTo(moved);
+        assertThat(response.header("Cache-Control")).isEqualTo(moved == null ? null : "no-store");
+    }
+
     /**
      * Go clients copy the configured address into the {@code Host} header unchanged. For example,
      * {@code CONSUL_HTTP_ADDR=:8500} results in {@code Host: :8500}.

@@ -5,6 +5,9 @@ import {storedToken} from './token.js';
 const TOKEN_HEADER = 'X-Consul-Token';
 const REQUEST_TIMEOUT_MILLIS = 8_000;
 
+/** Carries status 401 or 404 in a successful response, which the browser does not log. */
+const STATUS_HEADER = 'X-Registry-Status';
+
 /** Template tag that percent-encodes its values, for example: url`/v1/kv/${key}`. */
 export function url(strings, ...values) {
     const encoded = values.map(value => encodeURIComponent(String(value).toWellFormed()));
@@ -23,11 +26,13 @@ export function absoluteUrl(path) {
 /** Returns whether ACLs removed items from a response. */
 export const isFiltered = response => response.headers.has('X-Consul-Results-Filtered-By-ACLs');
 
+const statusOf = response => Number(response.headers.get(STATUS_HEADER) ?? response.status);
+
 /** An error response from the agent. The message is the response body. */
 export class ApiError extends Error {
     constructor(response, body) {
-        super(body || `The agent responded with status ${response.status}`);
-        this.status = response.status;
+        super(body || `The agent responded with status ${statusOf(response)}`);
+        this.status = statusOf(response);
         this.filtered = isFiltered(response);
     }
 }
@@ -45,7 +50,11 @@ export async function request(method, path, {body, signal, token = storedToken()
     if (target.pathname !== baseUrl.pathname + path.slice(1).replace(/\?.*/s, '')) {
         throw new Error('Browsers cannot send this name in a URL. Use the command line instead.');
     }
-    const headers = {'X-Registry-Path': 'exact', ...(token && {[TOKEN_HEADER]: token})};
+    const headers = {
+        'X-Registry-Path': 'exact',
+        [STATUS_HEADER]: 'header',
+        ...(token && {[TOKEN_HEADER]: token}),
+    };
     const response = await fetch(target, {
         method,
         body,
@@ -54,7 +63,7 @@ export async function request(method, path, {body, signal, token = storedToken()
         cache: 'no-store',
         redirect: 'error',
     });
-    if (!response.ok) {
+    if (!response.ok || response.headers.has(STATUS_HEADER)) {
         throw new ApiError(response, await response.text());
     }
     return response;
