@@ -347,6 +347,7 @@ final class UiAclIT {
         "#/acls/roles/create, role",
         "#/acls/tokens/00000000-0000-0000-0000-000000000002, Anonymous Token",
         "#/sign-in, Sign in",
+        "#/unknown, Page not found",
     })
     void pageHasNoAccessibilityViolations(String fragment, String heading) {
         open(MANAGEMENT_TOKEN, fragment);

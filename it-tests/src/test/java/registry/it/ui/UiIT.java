@@ -88,6 +88,31 @@ final class UiIT {
         browser.awaitText(selector, text);
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "dc1,                                                  Overview",
+        "dc1/,                                                 Overview",
+        "dc1/overview/server-status,                           Overview",
+        "'#/dc1/services',                                     Overview",
+        "dc1/services,                                         Services",
+        "dc1/services/steady/instances,                        steady",
+        "dc1/services/steady/instances/n1/other/health-checks, other on n1",
+        "dc1/nodes/n1/health-checks,                           n1",
+        "dc1/kv/folder/,                                       folder/",
+        "dc1/kv/folder/name/edit,                              folder/name",
+        "dc1/acls/policies,                                    ACL policies",
+        "services/web,                                         Page not found",
+        "unknown,                                              Page not found",
+        "dc1/intentions,                                       Page not found",
+        "'#/sessions/unknown',                                 Page not found"
+    })
+    void opensPageOfPathOrSaysThatItIsNotFound(String path, String title) {
+        browser.open("about:blank");
+        open(path);
+        browser.awaitTrue("document.title.replace(/^\\(\\d+\\) /, '').startsWith('" + title + " · ')");
+        assertThat(browser.texts("h1").contains("Page not found")).isEqualTo(title.equals("Page not found"));
+    }
+
     @Test
     void leadsFromFailingServiceToItsCauseByKeyboard() throws Exception {
         var loopback = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);

@@ -6,7 +6,7 @@ import {html} from './lib/html.js';
 import {IDENTITY_PATHS, shareSignIn} from './lib/identity.js';
 import {installShortcuts} from './lib/keyboard.js';
 import {currentRoute, onNavigation} from './lib/router.js';
-import {onChange, subscribe} from './lib/store.js';
+import {onChange, query, subscribe} from './lib/store.js';
 import {criticalProblemCount} from './lib/summary.js';
 import {DATACENTERS, Layout, NAVIGATION} from './components/layout.js';
 import {Section} from './components/page.js';
@@ -19,6 +19,7 @@ import {kvEditorPage} from './pages/kv-editor.js';
 import {kvListPage} from './pages/kv-list.js';
 import {nodePage} from './pages/node.js';
 import {matchingNodes, nodesPage, NodeTable} from './pages/nodes.js';
+import {notFoundPage} from './pages/not-found.js';
 import {overviewPage} from './pages/overview.js';
 import {servicePage} from './pages/service.js';
 import {matchingServices, SERVICES, servicesPage, ServiceTable} from './pages/services.js';
@@ -42,6 +43,7 @@ import {isSignInRequired, signInPage} from './pages/sign-in.js';
  * @type {Map<string, Page[]>}
  */
 const PAGES = new Map([
+    ['', [overviewPage]],
     ['services', [servicesPage, servicePage, servicePage, instancePage]],
     ['nodes', [nodesPage, nodePage, nodePage]],
     ['kv', [kvListPage, kvListPage]],
@@ -63,7 +65,12 @@ let renderedPath;
 let renderTimer;
 
 function pageFor({section, params}) {
-    return isSignInRequired() ? signInPage : PAGES.get(section)?.[params.length] ?? overviewPage;
+    if (isSignInRequired()) {
+        return signInPage;
+    }
+    // Links to Consul's UI can have a datacenter in place of the section, as in /ui/dc1.
+    const isDatacenter = [config.datacenter, ...(query(DATACENTERS).data ?? [])].includes(section);
+    return PAGES.get(section)?.[params.length] ?? (isDatacenter ? overviewPage : notFoundPage);
 }
 
 function renderApp() {

@@ -54,7 +54,7 @@ final class UiRoutes {
             // Redirect a URL of Consul's UI, such as /ui/DATACENTER/services/web, to the same page
             // in this UI, such as /ui/#/services/web.
             String up = "../".repeat((int) rest.chars().filter(c -> c == '/').count());
-            String page = PercentEncoding.path(rest.substring(rest.indexOf('/') + 1));
+            String page = PercentEncoding.path(pageOf(rest.substring(rest.indexOf('/') + 1)));
             return ApiResponse.empty(302).with("Location", "./" + up + "#/" + page);
         }
         UiDocument current = document();
@@ -66,5 +66,12 @@ final class UiRoutes {
                 .with("Content-Security-Policy", current.contentSecurityPolicy())
                 .with("Referrer-Policy", "no-referrer")
                 .with("X-Content-Type-Options", "nosniff");
+    }
+
+    /** Translates a path of Consul's UI if this UI has another path for the same page. */
+    private static String pageOf(String path) {
+        return path.replaceFirst("^overview(/.*)?$", "")
+                .replaceFirst("^(services/[^/]+)/instances(/[^/]+/[^/]+).*", "$1$2")
+                .replaceFirst("^kv/(.+)/edit$", "key/$1");
     }
 }
