@@ -31,7 +31,7 @@ import sys
 import time
 
 sys.dont_write_bytecode = True
-from bench_cluster import DNS_PORT, EXIT_WITH_PARENT, HTTP_PORT, TOKEN, Cluster, find_programs, select
+from bench_cluster import DNS_PORT, EXIT_WITH_PARENT, HTTP_PORT, TOKEN, Cluster, find_programs, select, use_x25519
 
 ROUNDS = int(os.environ.get('BENCH_ROUNDS', 5))
 WARM_UP_SECONDS = max(1, int(os.environ.get('BENCH_WARM_UP', 10)))
@@ -213,6 +213,7 @@ def compare(setup, operations, programs):
 
 
 def main():
+    use_x25519()
     missing = [tool for tool in ('wrk', 'dnsperf') if not shutil.which(tool)]
     if missing:
         sys.exit('The benchmark needs programs that are not installed. Install them with: sudo apt-get install '

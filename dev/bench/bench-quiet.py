@@ -16,7 +16,7 @@ import threading
 import time
 
 sys.dont_write_bytecode = True
-from bench_cluster import BenchmarkError, Cluster, RequestError, find_programs, wait_for
+from bench_cluster import BenchmarkError, Cluster, RequestError, find_programs, use_x25519, wait_for
 
 SECONDS = round(60 * float(os.environ.get('BENCH_MINUTES', 10)))
 SERVICES, WATCHES = 20, 40
@@ -86,6 +86,7 @@ def measure(cluster, check_port):
 
 
 def main():
+    use_x25519()
     programs = find_programs()
     target = http.server.ThreadingHTTPServer(('127.0.0.1', 0), HealthPage)
     threading.Thread(target=target.serve_forever, daemon=True).start()

@@ -37,7 +37,7 @@ import time
 
 sys.dont_write_bytecode = True
 from bench_cluster import (EXIT_WITH_PARENT, HOME, HTTP_PORT, TIMEOUT_SECONDS, TOKEN, BenchmarkError, Client,
-                           Cluster, RequestError, find_programs, wait_for)
+                           Cluster, RequestError, find_programs, use_x25519, wait_for)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -594,6 +594,7 @@ def print_row(cells):
 
 
 def main():
+    use_x25519()
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('workloads', nargs='*', metavar='WORKLOAD', help=f'{", ".join(WORKLOADS)} (default: all)')
     parser.add_argument('--short', action='store_true',

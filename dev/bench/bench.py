@@ -21,7 +21,7 @@ import time
 import urllib.request
 
 sys.dont_write_bytecode = True
-from bench_cluster import HOME, Cluster, cpu_seconds, find_programs, select, wait_for
+from bench_cluster import HOME, Cluster, cpu_seconds, find_programs, select, use_x25519, wait_for
 
 sys.path.insert(0, HOME + '/it-tests/src/test/resources/conformance')
 import random_calls
@@ -140,6 +140,7 @@ def measure_failover(program):
 
 
 def main():
+    use_x25519()
     parts = {'startup': measure_startup, 'registration': measure_registration, 'failover': measure_failover}
     programs, rows = find_programs(), {}
     for part in select('BENCH_PARTS', parts):

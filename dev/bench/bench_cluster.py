@@ -31,6 +31,17 @@ class RequestError(BenchmarkError):
     """A request that received an error status or no response."""
 
 
+def use_x25519():
+    """Makes this script and its child processes, such as wrk, use X25519 for the TLS key exchange.
+
+    The host's OpenSSL configuration may prefer a far more expensive group. OpenSSL reads its configuration only once,
+    and Debian 12's Python rejects set_ecdh_curve('X25519'), so this function starts the script again.
+    """
+    config = f'{HOME}/dev/bench/openssl.cnf'
+    if os.environ.get('OPENSSL_CONF') != config:
+        os.execve(sys.executable, [sys.executable, *sys.orig_argv[1:]], dict(os.environ, OPENSSL_CONF=config))
+
+
 def select(variable, choices):
     """Returns the choices that a comma-separated environment variable lists, or all choices if it is not set."""
     names = os.environ[variable].split(',') if os.environ.get(variable) else list(choices)
