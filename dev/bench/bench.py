@@ -3,7 +3,7 @@
 
 Environment:
   BENCH_ROUNDS       the number of rounds (default: 5)
-  BENCH_PARTS        a comma-separated selection of: startup, registration, failover (default: all)
+  BENCH_PARTS        a comma-separated selection of: startup, registration, https, failover (default: all)
   BENCH_PROGRAMS     a comma-separated selection of: registry, native, baseline, consul (default: all that are available)
   REGISTRY           the registry launcher (default: target/registry/bin/registry)
   NATIVE             the directory of the native build, such as target/registry-native
@@ -121,6 +121,22 @@ def measure_registration(program):
         yield '… median of the next four, ms', statistics.median(latencies[1:])
 
 
+def measure_https(program):
+    """Yields a server's CPU time for a KV read on a new HTTPS connection, without session resumption."""
+    with Cluster(program, servers=1, secure=True, tls=True) as cluster:
+        def cpu_millis_per_read(count):
+            before = cluster.cpu_seconds()
+            for _ in range(count):
+                cluster.servers[0].get('/v1/kv/ready')
+            return (cluster.cpu_seconds() - before) * 1000 / count
+
+        # The pause keeps the background work of the startup out of the figures.
+        time.sleep(5)
+        yield 'CPU of a read on a new HTTPS connection, first 200, ms', cpu_millis_per_read(200)
+        cpu_millis_per_read(2800)
+        yield '… connections 3,001 to 4,000, ms', cpu_millis_per_read(1000)
+
+
 def measure_failover(program):
     """Kills the leader of three servers, and yields the time until a write through another server succeeds."""
     with Cluster(program, servers=3) as cluster:
@@ -141,7 +157,8 @@ def measure_failover(program):
 
 def main():
     use_x25519()
-    parts = {'startup': measure_startup, 'registration': measure_registration, 'failover': measure_failover}
+    parts = {'startup': measure_startup, 'registration': measure_registration, 'https': measure_https,
+             'failover': measure_failover}
     programs, rows = find_programs(), {}
     for part in select('BENCH_PARTS', parts):
         for _ in range(ROUNDS):
