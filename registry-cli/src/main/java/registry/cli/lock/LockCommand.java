@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import registry.cli.client.AgentConnection;
 import registry.cli.kv.KvCommands;
 import registry.cli.terminal.CommandException;
+import registry.cli.terminal.GracefulShutdown;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 import registry.common.os.HostEnvironment;

@@ -1,16 +1,15 @@
-package registry.cli.lock;
+package registry.cli.terminal;
 
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import registry.cli.terminal.StopSignals;
 
 /**
  * Lets a command clean up when the process receives a termination signal. The first signal interrupts the command's
  * thread. After SIGINT or SIGTERM, the command determines the exit status. After SIGHUP, the JVM exits with 129 as soon
  * as this object is closed.
  */
-final class GracefulShutdown implements AutoCloseable {
+public final class GracefulShutdown implements AutoCloseable {
     private final CountDownLatch done = new CountDownLatch(1);
     private final Thread command = Thread.currentThread();
     private final Thread hook = new Thread(this::stop);
@@ -24,7 +23,7 @@ final class GracefulShutdown implements AutoCloseable {
      *
      * @param timeout how long a signal waits for {@code close()} before it ends the process with status 1
      */
-    GracefulShutdown(Duration timeout) {
+    public GracefulShutdown(Duration timeout) {
         this.timeout = timeout;
         Runtime.getRuntime().addShutdownHook(hook);
         StopSignals.handle(this::stop);
@@ -34,7 +33,7 @@ final class GracefulShutdown implements AutoCloseable {
      * Keeps signals from interrupting the cleanup, and clears a pending interrupt. A signal to the whole process group
      * can end the child process just before it reaches this one.
      */
-    synchronized void beginCleanup() {
+    public synchronized void beginCleanup() {
         isInterruptible = false;
         Thread.interrupted();
     }
