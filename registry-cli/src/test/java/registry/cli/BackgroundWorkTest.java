@@ -209,6 +209,7 @@ class BackgroundWorkTest {
             "RetryJoin",
             // Commands and the test cluster
             "AclCommands",
+            "ConfirmedMaintenance",
             "Deadline",
             "DebugCommand",
             "DropList",

@@ -448,6 +448,38 @@ class MainTest {
     }
 
     @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    -enable -service=web -wait=1s | require -service and -reason
+                    -disable -service=web -wait=1s | require -service and -reason
+                    -enable -reason=r -min-passing=1 | require -service and -reason
+                    -service=web -reason=r -wait=1s | require -enable or -disable
+                    -disable -service=web -reason=r -min-passing=1 | -min-passing requires -enable
+                    -enable -service=web -reason=r -wait=5 | Invalid -wait "5"
+                    -enable -service=web -reason=r -min-passing=-1 | Invalid -min-passing "-1"
+                    -enable -service=web -reason=r -wait=1s -stale | cannot be combined with -stale
+                    -enable -service=web -reason=r -wait=1s -datacenter=dc2 | cannot be combined with -stale or -datacenter
+                    -disable -service=web -reason=r | Reason may only be provided with -enable
+                    """)
+    void maintRejectsInvalidFlagsBeforeAnyRequest(String flags, String error) {
+        var result = line.run(("maint " + flags).split(" "));
+        assertThat(result.code()).isOne();
+        assertThat(result.err()).contains(error);
+        assertThat(line.requests()).isEmpty();
+    }
+
+    @Test
+    void maintSendsOnlyConsulsRequestWithoutWaitFlags() {
+        String enable = "PUT /v1/agent/service/maintenance/web?enable=true&reason=r";
+        String disable = "PUT /v1/agent/service/maintenance/web?enable=false";
+        line.on(enable, 200, "").on(disable, 200, "");
+        assertThat(line.run("maint", "-enable", "-service=web", "-reason=r").out())
+                .isEqualTo("Service maintenance is now enabled for \"web\"\n");
+        assertThat(line.run("maint", "-disable", "-service=web").out())
+                .isEqualTo("Service maintenance is now disabled for \"web\"\n");
+        assertThat(line.requests()).containsExactly(enable, disable);
+    }
+
+    @ParameterizedTest
     @CsvSource({"healthy,0", "degraded,1", "maintenance,1", "flapping,1", "down,2", "unknown,3"})
     void statusUsesNagiosExitCodes(String state, int code) {
         line.on("GET /v1/health/summary", 200, """

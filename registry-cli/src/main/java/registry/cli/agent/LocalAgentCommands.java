@@ -62,7 +62,11 @@ public final class LocalAgentCommands {
         if (enable && disable) {
             throw new CommandException("Only one of -enable or -disable may be provided");
         }
-        if (!enable && !flags.get("reason").isEmpty()) {
+        boolean isConfirmed = flags.isGiven("wait") || flags.isGiven("min-passing");
+        if (isConfirmed && !enable && !disable) {
+            throw CommandException.usageError("-wait and -min-passing require -enable or -disable");
+        }
+        if (!enable && !isConfirmed && !flags.get("reason").isEmpty()) {
             throw new CommandException("Reason may only be provided with -enable");
         }
         if (!enable && !disable && !service.isEmpty()) {
@@ -73,11 +77,18 @@ public final class LocalAgentCommands {
             return;
         }
         String target = service.isEmpty() ? "node" : "service";
-        agent.call(
-                "Error %s %s maintenance".formatted(enable ? "enabling" : "disabling", target),
-                "PUT",
-                service.isEmpty() ? "/v1/agent/maintenance" : UrlQuery.path("/v1/agent/service/maintenance/", service),
-                new UrlQuery().add("enable", String.valueOf(enable)).addIfNotEmpty("reason", flags.get("reason")));
+        String errorPrefix = "Error %s %s maintenance".formatted(enable ? "enabling" : "disabling", target);
+        if (isConfirmed) {
+            new ConfirmedMaintenance(flags, agent, errorPrefix).run();
+        } else {
+            agent.call(
+                    errorPrefix,
+                    "PUT",
+                    service.isEmpty()
+                            ? "/v1/agent/maintenance"
+                            : UrlQuery.path("/v1/agent/service/maintenance/", service),
+                    new UrlQuery().add("enable", String.valueOf(enable)).addIfNotEmpty("reason", flags.get("reason")));
+        }
         String state = enable ? "enabled" : "disabled";
         terminal.println(
                 service.isEmpty()

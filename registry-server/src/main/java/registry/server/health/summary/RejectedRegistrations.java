@@ -15,12 +15,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.ErrorTexts;
+import registry.api.HealthSummary;
 import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.ServiceState;
 import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Symptom;
+import registry.api.ServiceEntry;
 import registry.common.acl.Authorizer;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
@@ -31,7 +33,7 @@ import registry.server.state.Keys;
 import registry.server.state.State;
 
 /** The registrations that the servers reject, as agents report them through gossip. */
-final class RejectedRegistrations {
+public final class RejectedRegistrations {
     static final RejectedRegistrations NONE = new RejectedRegistrations(List.of(), List.of(), true);
 
     /** The length at which agents truncate an instance ID in gossip. */
@@ -165,13 +167,32 @@ final class RejectedRegistrations {
                         : describe("service", services) + " on " + HealthMessages.joinNames(nodes))
                 + (services.stream().allMatch(instanceId::equalsIgnoreCase) ? "" : " (instance " + instanceId + ")");
         // The symptom omits the reason and the service's name, because both can change without a recovery.
-        String id = "registration_failed:" + instanceId;
+        Symptom symptom = symptom(instanceId);
         return Problem.of(Kind.REGISTRATION_FAILED, DEGRADED, "", title, reason)
-                .withId("%s:%08x".formatted(id, reason.hashCode()))
+                .withId("%s:%08x".formatted(symptom.part(), reason.hashCode()))
                 .withAdvice(advice(reason))
                 .withServices(services)
                 .withNodes(nodes)
-                .withSymptoms(List.of(Symptom.risk(Subject.SERVICE, "", id)));
+                .withSymptoms(List.of(symptom));
+    }
+
+    private static Symptom symptom(String instanceId) {
+        return Symptom.risk(Subject.SERVICE, "", "registration_failed:" + instanceId);
+    }
+
+    /**
+     * Returns whether a summary reports that the servers reject an instance, or that its agent has too many rejections
+     * to name them all.
+     */
+    public static boolean mayBeOutdated(ServiceEntry entry, HealthSummary summary) {
+        String id = Keys.fold(entry.service().id());
+        Symptom rejection = symptom(id.substring(0, Math.min(id.length(), MAX_ID_LENGTH)));
+        return summary.problems().stream()
+                .filter(problem -> problem.kind() == Kind.REGISTRATION_FAILED)
+                .filter(problem ->
+                        problem.nodes().stream().anyMatch(entry.node().node()::equalsIgnoreCase))
+                .map(Problem::symptoms)
+                .anyMatch(symptoms -> symptoms.isEmpty() || symptoms.contains(rejection));
     }
 
     private static String describe(String noun, List<String> names) {

@@ -26,6 +26,7 @@ import registry.api.HealthSummary;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.ServiceState;
 import registry.api.KvWrite;
+import registry.api.ServiceEntry;
 import registry.api.Session;
 import registry.api.json.Json;
 import registry.common.acl.Authorizer;
@@ -35,6 +36,7 @@ import registry.server.TestServer;
 import registry.server.TestServer.FakeMembers;
 import registry.server.feature.HeapAdmission.Pressure;
 import registry.server.feature.HeapAdmission.Usage;
+import registry.server.health.HealthEndpoint;
 import registry.server.health.summary.Servers.Absence;
 import registry.server.health.summary.Servers.Absent;
 import registry.server.state.State;
@@ -139,6 +141,34 @@ class HealthEvaluatorTest {
         assertThat(withoutLeader)
                 .map(Problem::id)
                 .containsAll(withLeader.stream().map(Problem::id).toList());
+    }
+
+    /** The instance is on node a. Agents report its ID in lowercase, and only the first 200 characters. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    web-1 | a | web-1 | true
+                    Web-1 | a | web-1 | true
+                    LONG-1 | a | LONG | true
+                    web-1 | b | web-1 | false
+                    web-10 | a | web-1 | false
+                    web-1 | a | x y z | false
+                    web-1 | a | w x y z | true
+                    """)
+    void instanceMayBeOutdatedIfItsAgentReportsItOrCannotReportMore(
+            String id, String node, String rejectedIds, boolean expected) {
+        String longId = "l".repeat(200);
+        test.registerAsAgent("""
+                {"Node": "a", "Address": "x", "Service": {"ID": "%s", "Service": "web"}}
+                """.formatted(id.replace("LONG", longId)));
+        Map<String, String> metadata = new TreeMap<>();
+        for (String each : rejectedIds.replace("LONG", longId).split(" ", -1)) {
+            metadata.put(MembershipView.REJECTED_SERVICE_PREFIX + each, "denied");
+        }
+        test.members.put(node, "10.0.0.1", 0, MembershipView.State.ALIVE, "", metadata);
+        byte[] entries = test.text(HealthEndpoint.SERVICE.name(), "web").getBytes(UTF_8);
+
+        assertThat(RejectedRegistrations.mayBeOutdated(Json.read(entries, ServiceEntry[].class)[0], summary()))
+                .isEqualTo(expected);
     }
 
     private List<Problem> problems(boolean hasLeader, List<Problem> others) {
