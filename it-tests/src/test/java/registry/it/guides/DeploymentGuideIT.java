@@ -4,18 +4,26 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static registry.it.guides.GuideSite.eventually;
 
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.StringJoiner;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import registry.it.fixture.AgentProcess;
+import registry.it.fixture.Certificates;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Node;
@@ -27,12 +35,11 @@ import registry.testsupport.RequiresPrograms;
 /** Registers the service {@code web} with the same instance ID on two hosts, and deploys it with the guide's script. */
 @ExtendWith(NodeLogs.class)
 @Execution(ExecutionMode.CONCURRENT)
-@RequiresPrograms({"curl", "jq"})
+@RequiresPrograms("curl")
 final class DeploymentGuideIT {
     private static final String REGISTER = "register-services.md";
     private static final String MAINTENANCE = "/v1/agent/service/maintenance/web?reason=disk&enable=";
-    private static final int SHORT_TIMEOUT_SECONDS = 5;
-    private static final int TIMEOUT_SECONDS = 60;
+    private static final String SHORT_WAIT = "3s";
 
     private final Map<Node, WebApplication> applications = new LinkedHashMap<>();
     private final List<Node> restarts = new ArrayList<>();
@@ -42,30 +49,42 @@ final class DeploymentGuideIT {
     private String token;
     private boolean isVersionHealthy = true;
 
+    /** The variables with which the script connects to the agent, in addition to the operator's. */
+    private String connection = "";
+
     @Test
-    void scriptRestartsOnlyDrainedInstancesAndRepairsFailedDeployment() throws Exception {
+    void scriptRestartsOnlyDrainedInstancesAndRepairsFailedDeployment(@TempDir Path directory) throws Exception {
         try (var site = new GuideSite(Cluster.of(2).clients(1));
                 var first = new WebApplication();
                 var second = new WebApplication()) {
+            List<String> connections = listenOnHttpsAndSocket(site.cluster.node("c1"), directory);
             install(site, first, second);
             registerAndDeregisterThroughApi();
-            operator.fillIn("sleep 10", "sleep 0");
+            operator.fillIn("sleep 35", "sleep 0");
+            operator.fillIn("sleep 20", "sleep 0");
             assertDeploys(server);
-            assertDeploys(client);
+            Path tokenFile = Files.writeString(directory.resolve("token"), token + "\n");
+            for (String each : connections) {
+                connection = "CONSUL_HTTP_TOKEN= CONSUL_HTTP_TOKEN_FILE=" + tokenFile + " " + each;
+                assertDeploys(client);
+            }
+            connection = "";
 
             server.put(MAINTENANCE + true, "");
             eventually().until(() -> !isPassing(server));
-            assertNotRestarted(client, "no other passing instance");
+            assertNotRestarted(client, "too few other instances");
             assertNotRestarted(server, "already in maintenance: disk");
             server.put(MAINTENANCE + false, "");
             eventually().until(() -> isPassing(server));
 
+            // This version works at first, and crashes during the second pause.
+            operator.fillIn("sleep 20", "curl -fsS --noproxy '*' " + second.address() + "/crash");
+            assertLeftInMaintenance(second, "returned error: 503");
+            operator.fillIn("sleep 20", "sleep 0");
             isVersionHealthy = false;
-            assertLeftInMaintenance("is not ready");
+            assertLeftInMaintenance(second, "returned error: 503");
             // The URL of the script responds, but the instance's check does not pass.
-            operator.fillIn("\"$url\"", first.address());
-            assertLeftInMaintenance("not passing in the catalog");
-            operator.fillIn("\"$url\"", "\"$url\"");
+            assertLeftInMaintenance(first, "check service:web is critical");
             isVersionHealthy = true;
             // A repair must also work during an outage.
             first.isHealthy = false;
@@ -76,17 +95,17 @@ final class DeploymentGuideIT {
             var revoked = server.putJson("/v1/acl/token", "{\"ServiceIdentities\": [{\"ServiceName\": \"web\"}]}");
             register(client, revoked.path("SecretID").asText());
             server.send("DELETE", "/v1/acl/token/" + revoked.path("AccessorID").asText(), "");
-            assertNotRestarted(client, "does not show the drain");
+            assertNotRestarted(client, "maintenance is missing in the catalog");
             // The catalog does not learn that the rejected instance has failed.
             second.isHealthy = false;
             eventually().until(() -> client.get("/v1/agent/checks").text().contains("critical"));
             eventually().until(() -> server.get("/v1/health/summary").text().contains("registration_failed"));
             assertThat(isPassing(client)).isTrue();
-            assertNotRestarted(server, "no other passing instance");
+            assertNotRestarted(server, "too few other instances");
 
             site.cluster.node("s2").kill();
             eventually().until(() -> !server.get("/v1/status/leader").text().contains(":8300"));
-            assertNotRestarted(client, "cannot read the catalog");
+            assertNotRestarted(client, "leader");
         }
     }
 
@@ -114,9 +133,19 @@ final class DeploymentGuideIT {
                         .until(() -> operator.trySh(server, "curl -f 127.0.0.1:" + port)
                                         .exit()
                                 == 0);
-                try (var load = new SteadyLoad(port, 50)) {
-                    assertDeploys(server);
-                    assertDeploys(client);
+                try (var load = new SteadyLoad(port, 50);
+                        var http = HttpClient.newHttpClient()) {
+                    var slow = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/slow"))
+                            .version(HttpClient.Version.HTTP_1_1)
+                            .build();
+                    for (Node host : List.of(server, client)) {
+                        // Enough requests that both instances receive one.
+                        var responses = Stream.generate(() -> http.sendAsync(slow, BodyHandlers.discarding()))
+                                .limit(10)
+                                .toList();
+                        assertDeploys(host);
+                        assertThat(responses).allMatch(each -> each.join().statusCode() == 200);
+                    }
                     load.stop();
                     assertThat(load.failures()).isEmpty();
                 }
@@ -140,16 +169,29 @@ final class DeploymentGuideIT {
         operator.onRestartWeb(this::restart);
         for (Node host : applications.keySet()) {
             register(host, token);
-            Files.createDirectories(host.agent().directory().resolve("usr/local/bin"));
-            // Record the arguments of these commands, which exit too quickly for SecretWatch.
-            for (String name : List.of("curl", "jq")) {
-                OperatedSite.writeScript(host, name, """
-                        #!/bin/sh
-                        echo "$*" >>arguments
-                        PATH=${PATH#*:} exec "${0##*/}" "$@"
-                        """);
-            }
         }
+    }
+
+    /** Returns the variables for each of the two listeners. */
+    private static List<String> listenOnHttpsAndSocket(Node host, Path directory) {
+        Certificates certificates = Certificates.in(directory);
+        String socket = "unix://" + directory.resolve("socket");
+        int port = Ports.free();
+        AgentProcess agent = host.agent();
+        agent.reconfigure("addresses", Map.of("http", host.address() + " " + socket, "https", "127.0.0.1"));
+        agent.arguments("-https-port=" + port);
+        agent.reconfigure(
+                "tls",
+                Map.of(
+                        "https",
+                        Map.of(
+                                "ca_file", certificates.ca().toString(),
+                                "cert_file", certificates.agent().toString(),
+                                "key_file", certificates.agentKey().toString(),
+                                "verify_incoming", true)));
+        var https = new StringJoiner(" ").add("CONSUL_HTTP_ADDR=https://127.0.0.1:" + port);
+        certificates.variables().forEach((name, value) -> https.add(name + "=" + value));
+        return List.of(https.toString(), "CONSUL_HTTP_ADDR=" + socket);
     }
 
     private void register(Node host, String secret) throws Exception {
@@ -175,29 +217,26 @@ final class DeploymentGuideIT {
     /** Keeps the application down until the catalog shows the failure of its check. */
     private void restart(Node host) {
         restarts.add(host);
+        applications.get(host).restarts.incrementAndGet();
         assertThat(assertDoesNotThrow(() -> criticalChecks(host))).contains("_service_maintenance:web");
         applications.get(host).isHealthy = false;
         eventually().until(() -> criticalChecks(host).contains("service:web"));
         applications.get(host).isHealthy = isVersionHealthy;
     }
 
-    private Launcher.Result deploy(Node host, int timeoutSeconds) throws Exception {
+    private Launcher.Result deploy(Node host, WebApplication probed, String wait) throws Exception {
         String script = operator.follow("deployments.md", "Perform a rolling deployment")
                 .block("#!/bin/sh");
-        operator.fillIn("localhost:8080", applications.get(host).address());
-        operator.fillIn("timeout=60", "timeout=" + timeoutSeconds);
-        Path directory = host.agent().directory();
-        Files.writeString(directory.resolve("deploy.sh"), operator.localize(host, script));
-        Path arguments = Files.writeString(directory.resolve("arguments"), "");
+        operator.fillIn("localhost:8080", probed.address());
+        operator.fillIn("-wait=1m", "-wait=" + wait);
+        Files.writeString(host.agent().directory().resolve("deploy.sh"), operator.localize(host, script));
         restarts.clear();
-        // A proxy must not receive the token, so the script has to work with a dead one.
-        Launcher.Result result = operator.trySh(host, "http_proxy=127.0.0.1:1 no_proxy= NO_PROXY= sh deploy.sh");
-        assertThat(arguments).content().isNotEmpty().doesNotContain(token);
-        return result;
+        // A proxy must not receive the token or the probe, so the script has to work with a dead one.
+        return operator.trySh(host, connection + " http_proxy=127.0.0.1:1 no_proxy= NO_PROXY= sh deploy.sh");
     }
 
     private void assertDeploys(Node host) throws Exception {
-        Launcher.Result result = deploy(host, TIMEOUT_SECONDS);
+        Launcher.Result result = deploy(host, applications.get(host), "1m");
         assertThat(result.exit()).as(result.out()).isZero();
         assertThat(restarts).containsExactly(host);
         assertThat(isPassing(host)).isTrue();
@@ -205,21 +244,19 @@ final class DeploymentGuideIT {
 
     private void assertNotRestarted(Node host, String reason) throws Exception {
         boolean wasInMaintenance = isInMaintenance(host);
-        assertFails(host, reason);
+        Launcher.Result result = deploy(host, applications.get(host), SHORT_WAIT);
+        assertThat(result.out()).contains(reason);
+        assertThat(result.exit()).isOne();
         assertThat(restarts).isEmpty();
         assertThat(isInMaintenance(host)).isEqualTo(wasInMaintenance);
     }
 
-    private void assertLeftInMaintenance(String reason) throws Exception {
-        assertFails(client, reason);
+    private void assertLeftInMaintenance(WebApplication probed, String reason) throws Exception {
+        Launcher.Result result = deploy(client, probed, SHORT_WAIT);
+        assertThat(result.out()).contains(reason);
+        assertThat(result.exit()).isNotZero();
         assertThat(restarts).containsExactly(client);
         assertThat(isInMaintenance(client)).isTrue();
-    }
-
-    private void assertFails(Node host, String reason) throws Exception {
-        Launcher.Result result = deploy(host, SHORT_TIMEOUT_SECONDS);
-        assertThat(result.out()).contains(reason);
-        assertThat(result.exit()).isOne();
     }
 
     private static boolean isInMaintenance(Node host) throws Exception {

@@ -22,7 +22,7 @@ import registry.testsupport.RequiresPrograms;
  * shell has only the permissions that its page names.
  */
 @Tag("soak")
-@RequiresPrograms({"curl", "jq"})
+@RequiresPrograms("curl")
 @ExtendWith(NodeLogs.class)
 final class OperatingGuidesIT {
     private static final String DEPLOYMENTS = "deployments.md";
@@ -70,16 +70,16 @@ final class OperatingGuidesIT {
                 OperatedSite.writeScript(host, "deploy", operator.localize(host, deploy.block("#!/bin/sh")));
                 operator.onRestartWeb(node -> {
                     site.awaitPassing(node, false);
-                    application.restarts++;
+                    application.restarts.incrementAndGet();
                 });
 
                 operator.useToken("");
                 assertThat(operator.trySh(host, "deploy").exit()).isNotZero();
-                assertThat(application.restarts).as("restarts without a drain").isZero();
+                assertThat(application.restarts).as("restarts without a drain").hasValue(0);
 
                 site.useTokenFor(DEPLOYMENTS, "With ACLs", host);
                 operator.sh(host, "deploy");
-                assertThat(application.restarts).isOne();
+                assertThat(application.restarts).hasValue(1);
                 site.awaitPassing(host, true);
                 operator.sh(host, "registry why web");
             }
