@@ -123,6 +123,7 @@
           <!-- The tests print measurements, which belong in the build output. -->
           <redirectTestOutputToFile>false</redirectTestOutputToFile>
           <forkCount>${it.forks}</forkCount>
+          <!-- The default order depends on the file system. No test depends on the order. -->
           <runOrder>alphabetical</runOrder>
         </configuration>
         <executions>

@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.awaitility.core.ThrowingRunnable;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,7 +27,9 @@ import registry.it.fixture.Node;
  * with Consul's.
  */
 final class ClientAgentIT {
+    @AutoClose
     private static Cluster cluster;
+
     private static Node firstClient;
     private static Node secondClient;
 
@@ -35,7 +38,12 @@ final class ClientAgentIT {
 
     @BeforeAll
     static void start() {
-        cluster = SharedCluster.healthy();
+        cluster = Cluster.of(3)
+                .clients(2)
+                .with("encrypt", Cluster.GOSSIP_KEY)
+                .with("telemetry", Map.of("prometheus_retention_time", "1h"))
+                .start();
+        cluster.awaitMembers(5);
         firstClient = cluster.node("c1");
         secondClient = cluster.node("c2");
     }

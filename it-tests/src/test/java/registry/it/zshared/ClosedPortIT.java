@@ -6,8 +6,8 @@ import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
 import java.util.List;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -35,22 +35,20 @@ final class ClosedPortIT {
      */
     private static final Duration OBSERVATION_PERIOD = Duration.ofSeconds(17);
 
+    @AutoClose
     private Cluster cluster;
+
     private Node leader;
     private List<Node> followers;
 
     @BeforeEach
     void start() {
-        cluster = SharedCluster.healthy();
+        cluster = Cluster.of(3).clients(1).with("encrypt", Cluster.GOSSIP_KEY).start();
         Assumptions.assumeTrue(cluster.hasNetwork());
+        cluster.awaitMembers(4);
         leader = cluster.awaitLeader();
         followers =
                 cluster.servers().stream().filter(server -> server != leader).toList();
-    }
-
-    @AfterEach
-    void heal() {
-        cluster.heal();
     }
 
     private static Response write(Node node) throws Exception {

@@ -14,6 +14,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import registry.common.client.RegistryClient.Response;
 import registry.it.fixture.Cluster;
@@ -31,6 +32,10 @@ final class FailoverIT {
 
     /** The minimum duration of a fault. It gives the cluster enough time to detect an unresponsive leader. */
     private static final Duration MIN_FAULT_DURATION = Duration.ofSeconds(4);
+
+    @AutoClose
+    private final Cluster cluster =
+            Cluster.of(3).clients(2).with("encrypt", Cluster.GOSSIP_KEY).start();
 
     /** A thread that sends requests in a loop and records their errors and maximum latency. */
     private abstract static class Worker implements AutoCloseable {
@@ -158,8 +163,8 @@ final class FailoverIT {
 
     @Test
     void requestsSucceedAndWritesApplyOnceDuringFailover() throws Exception {
-        Cluster cluster = SharedCluster.healthy();
         Assumptions.assumeTrue(cluster.hasNetwork());
+        cluster.awaitMembers(5);
         Node c1 = cluster.node("c1");
         Node c2 = cluster.node("c2");
         assertThat(c1.client()

@@ -15,6 +15,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -82,15 +84,30 @@ final class GossipIT {
             print(len(recorded))
             """;
 
+    @AutoClose
+    private static Cluster cluster;
+
     @TempDir
     private Path tempDir;
 
-    private Cluster cluster;
     private MembershipObservations observations;
 
+    @BeforeAll
+    static void start() {
+        cluster = Cluster.of(3).clients(2).with("encrypt", Cluster.GOSSIP_KEY).start();
+    }
+
+    /** Removes the faults that the previous test or attempt left, and waits until all nodes see each other. */
     @BeforeEach
-    void setUp() {
-        cluster = SharedCluster.healthy();
+    void restoreCluster() {
+        if (cluster.hasNetwork()) {
+            cluster.heal();
+        }
+        cluster.nodes().stream().filter(node -> node.agent().isAlive()).forEach(Node::resume);
+        cluster.restart(
+                cluster.nodes().stream().filter(node -> !node.agent().isAlive()).toList());
+        cluster.awaitMembers(5);
+        cluster.nodes().forEach(node -> node.agent().awaitReady());
         observations = new MembershipObservations(cluster);
     }
 
@@ -137,7 +154,7 @@ final class GossipIT {
 
     /** Returns false if a node was marked as failed because a busy host prolonged its outage. */
     private boolean survivesShortOutages() throws Exception {
-        setUp();
+        restoreCluster();
         Node frozen = cluster.node("c1");
         Node partitioned = cluster.node("c2");
         Node leader = cluster.awaitLeader();

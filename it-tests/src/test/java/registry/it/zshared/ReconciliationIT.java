@@ -9,7 +9,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executors;
 import org.awaitility.core.ThrowingRunnable;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import registry.it.fixture.Cluster;
@@ -17,18 +18,21 @@ import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
 
 /**
- * Verifies that anti-entropy keeps the agents' registrations in the catalog. {@link GossipIT} tests how membership
+ * Verifies that anti-entropy keeps the agents' registrations in the catalog. {@code GossipIT} tests how membership
  * changes reach the catalog.
  */
 @ExtendWith(NodeLogs.class)
 final class ReconciliationIT {
-    private Cluster cluster;
-    private Node c1;
-    private Node c2;
+    @AutoClose
+    private static Cluster cluster;
 
-    @BeforeEach
-    void setUp() {
-        cluster = SharedCluster.healthy();
+    private static Node c1;
+    private static Node c2;
+
+    @BeforeAll
+    static void start() {
+        cluster = Cluster.of(1).clients(2).with("encrypt", Cluster.GOSSIP_KEY).start();
+        cluster.awaitMembers(3);
         c1 = cluster.node("c1");
         c2 = cluster.node("c2");
     }

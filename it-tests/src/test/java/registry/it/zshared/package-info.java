@@ -1,7 +1,4 @@
-/**
- * The tests that use {@link SharedCluster}. Its five agents run until the JVM exits, so these tests should run last.
- * Maven orders the classes by their qualified names, which is why the name of this package starts with z.
- */
+/** Tests of failover, gossip and client agents. */
 @NullMarked
 package registry.it.zshared;
 
