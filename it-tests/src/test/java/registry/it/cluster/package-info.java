@@ -1,4 +1,7 @@
-/** Tests of cluster membership: bootstrap, joining, failure detection and changes to the Raft configuration. */
+/**
+ * Tests of how agents form a cluster: bootstrap, joining, client agents, failure detection and changes to the Raft
+ * configuration.
+ */
 @NullMarked
 package registry.it.cluster;
 

@@ -1,4 +1,4 @@
-package registry.it.zshared;
+package registry.it.catalog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;

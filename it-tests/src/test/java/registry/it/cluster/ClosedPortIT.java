@@ -1,4 +1,4 @@
-package registry.it.zshared;
+package registry.it.cluster;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
