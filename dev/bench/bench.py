@@ -23,7 +23,7 @@ import urllib.request
 sys.dont_write_bytecode = True
 from bench_cluster import HOME, Cluster, cpu_seconds, find_programs, select, use_x25519, wait_for
 
-sys.path.insert(0, HOME + '/it-tests/src/test/resources/conformance')
+sys.path.insert(0, HOME + '/it-tests/conformance')
 import random_calls
 
 ROUNDS = int(os.environ.get('BENCH_ROUNDS', 5))

@@ -44,7 +44,7 @@ import registry.testsupport.RequiresPrograms;
 @Execution(ExecutionMode.CONCURRENT)
 @RequiresPrograms("python3")
 final class ConformanceIT {
-    private static final Path DATA = Path.of("src/test/resources/conformance").toAbsolutePath();
+    private static final Path DATA = Path.of("conformance").toAbsolutePath();
     private static final List<String> GROUPS = List.of(
             "http",
             "status",

@@ -34,8 +34,7 @@ import registry.it.fixture.RawHttp;
  * return only known 5xx errors, and must be able to restart afterward.
  */
 final class FuzzIT {
-    private static final Path CAPTURES =
-            Path.of("src/test/resources/conformance/captures").toAbsolutePath();
+    private static final Path CAPTURES = Path.of("conformance/captures").toAbsolutePath();
     private static final Path KNOWN_ERRORS_FILE =
             Path.of("src/test/resources/fuzz/refusals.txt").toAbsolutePath();
     private static final int THREADS = 6;
