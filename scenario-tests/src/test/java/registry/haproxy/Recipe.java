@@ -20,7 +20,7 @@ import registry.haproxy.config.ControllerConfig;
 
 /**
  * An example configuration from a guide: an unindented {@code yaml} block on one of the {@link #PAGES}.
- * {@link RecipeCoverageTest} rejects a configuration anywhere else in the documentation.
+ * {@link HaproxyGuideCoverageTest} rejects a configuration anywhere else in the documentation.
  *
  * @param title the file name, line number and heading of the example
  * @param template the nearest HAProxy template above the example; empty if there is none
@@ -43,7 +43,7 @@ record Recipe(String title, String yaml, String template) {
 
     /**
      * The sections whose examples need special clients or files, each with the number of its first blocks that
-     * {@link GuidesTest} runs.
+     * {@link HaproxyGuidesTest} runs.
      */
     private static final Map<String, Integer> SPECIAL_SECTIONS = Map.of(
             LETS_ENCRYPT, 1,
@@ -71,7 +71,7 @@ record Recipe(String title, String yaml, String template) {
         return read(GUIDES.resolve(guide), (heading, _) -> heading.equals(section));
     }
 
-    /** Returns the blocks of any documentation page that {@link RecipesTest} or {@link GuidesTest} runs. */
+    /** Returns the blocks of a page that {@link HaproxyGuideRecipesTest} or {@link HaproxyGuidesTest} runs. */
     static List<Recipe> on(Path page) throws IOException {
         return PAGES.matches(page) ? read(page, (_, _) -> true) : List.of();
     }

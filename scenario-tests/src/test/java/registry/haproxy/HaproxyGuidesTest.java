@@ -42,10 +42,10 @@ import registry.api.HealthSummary;
 import registry.haproxy.config.ControllerConfig;
 import registry.testsupport.RequiresPrograms;
 
-/** Follows the HAProxy guides that promise more than {@link RecipesTest} checks. */
+/** Follows the HAProxy guides that promise more than {@link HaproxyGuideRecipesTest} checks. */
 @Tag("verify")
 @RequiresPrograms("curl")
-final class GuidesTest extends ControllerFixture {
+final class HaproxyGuidesTest extends ControllerFixture {
     private static final String SITE = "shop.example.org";
 
     private final List<Process> programs = new ArrayList<>();

@@ -52,7 +52,7 @@ import registry.testsupport.Prerequisites;
  * nothing. To test another HAProxy version, pass {@code -Dhaproxy=PATH}.
  */
 @Tag("verify")
-final class RecipesTest {
+final class HaproxyGuideRecipesTest {
     /** How long the test instances delay their response to any request other than a health check. */
     private static final Duration RESPONSE_DELAY = Duration.ofMillis(700);
 

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Verifies that every {@code registry-haproxy} configuration in the documentation is a {@link Recipe}. */
-final class RecipeCoverageTest {
+final class HaproxyGuideCoverageTest {
     /** A code block, which can be indented or quoted. The groups are the indentation, language and content. */
     private static final Pattern BLOCK = Pattern.compile("(?ms)^([ >]*)```(\\w*)[^\\n]*\\n(.*?)^[ >]*```");
 
