@@ -20,9 +20,11 @@ import registry.cli.acl.AclCommands;
 import registry.cli.acl.AclKind;
 import registry.cli.acl.AuthMethodCommands;
 import registry.cli.acl.TemplatedPolicies;
+import registry.cli.agent.AgentCommand;
 import registry.cli.agent.DebugCommand;
 import registry.cli.agent.LocalAgentCommands;
-import registry.cli.agent.OfflineCommands;
+import registry.cli.agent.ValidateCommand;
+import registry.cli.agent.VersionCommand;
 import registry.cli.catalog.CatalogCommands;
 import registry.cli.catalog.ServiceListCommand;
 import registry.cli.catalog.ServicesCommands;
@@ -111,7 +113,7 @@ public final class Main {
         ACTIONS.put("acl templated-policy preview", TemplatedPolicies::preview);
         ACTIONS.put("acl templated-policy read", TemplatedPolicies::read);
         ACTIONS.put("acl token clone", AclCommands::cloneToken);
-        ACTIONS.put("agent", OfflineCommands::run);
+        ACTIONS.put("agent", AgentCommand::run);
         ACTIONS.put("catalog datacenters", CatalogCommands::datacenters);
         ACTIONS.put("catalog nodes", CatalogCommands::listNodes);
         ACTIONS.put("catalog services", CatalogCommands::listServices);
@@ -165,9 +167,8 @@ public final class Main {
         ACTIONS.put("test-cluster", TestClusterCommand::run);
         ACTIONS.put("tls ca create", tls::createCa);
         ACTIONS.put("tls cert create", tls::issue);
-        ACTIONS.put(
-                "validate", (flags, terminal, _) -> OfflineCommands.validate(flags, terminal, COMMANDS.flags("agent")));
-        ACTIONS.put("version", OfflineCommands::version);
+        ACTIONS.put("validate", (flags, terminal, _) -> ValidateCommand.run(flags, terminal, COMMANDS.flags("agent")));
+        ACTIONS.put("version", VersionCommand::run);
         ACTIONS.put("watch", WatchCommand::run);
         ACTIONS.put("why", HealthCommands::why);
     }

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
-import registry.cli.agent.OfflineCommands;
+import registry.cli.agent.AgentCommand;
 import registry.common.cli.Flags;
 
 /**
@@ -303,7 +303,7 @@ class MainTest {
                         "-join=y",
                         "-dev"),
                 Flags.Trailing.NONE);
-        var sources = OfflineCommands.sources(flags);
+        var sources = AgentCommand.sources(flags);
         assertThat(sources.devMode()).isTrue();
         assertThat(sources.paths()).containsExactly("d", "f");
         assertThat(sources.flags())

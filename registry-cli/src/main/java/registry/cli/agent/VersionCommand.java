@@ -1,0 +1,37 @@
+package registry.cli.agent;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import registry.agent.Version;
+import registry.cli.client.AgentConnection;
+import registry.cli.terminal.CommandException;
+import registry.cli.terminal.Terminal;
+import registry.common.cli.Flags;
+
+/** The {@code registry version} command. */
+public final class VersionCommand {
+    private static final String VERSION_PREFIX = "Consul v";
+
+    private VersionCommand() {}
+
+    /**
+     * Prints the Consul version that this build is compatible with. The output uses Consul's format, because scripts
+     * parse it. If no flags are given, the launcher script prints the version without starting a JVM.
+     */
+    public static void run(Flags flags, Terminal terminal, AgentConnection agent) {
+        switch (flags.get("format", "pretty")) {
+            case "pretty" -> {
+                terminal.out().print(Version.TEXT);
+                terminal.out().flush();
+            }
+            case "json" -> {
+                String version = Version.TEXT.substring(VERSION_PREFIX.length(), Version.TEXT.indexOf('\n'));
+                ObjectNode json = JsonNodeFactory.instance.objectNode().put("Version", version);
+                json.put("Revision", "").put("Prerelease", "");
+                json.putObject("RPC").put("Default", 2).put("Min", 2).put("Max", 3);
+                terminal.printJson(json);
+            }
+            default -> throw new CommandException("Invalid format, valid formats are: [pretty json]");
+        }
+    }
+}
