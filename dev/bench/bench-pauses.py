@@ -26,7 +26,7 @@ def measure(program, keys):
                 value = base64.b64encode(os.urandom(100)).decode()
                 client.call('PUT', '/v1/txn', [{'KV': {'Verb': 'set', 'Key': f'bench/{number % keys:08}', 'Value': value}}
                                                for number in range(first, first + BATCH)])
-        with open(f'{server.data_dir}.log') as log:
+        with open(server.log_file) as log:
             return max(map(float, re.findall(r'Pause .* ([\d.]+)ms', log.read()))), server.peak_rss_mb()
 
 

@@ -5,15 +5,14 @@ import contextlib
 import json
 import os
 import shutil
-import socket
 import statistics
 import subprocess
 import sys
 import tempfile
-import time
-import urllib.request
 
-HOME = os.path.abspath(os.path.dirname(__file__) + '/../..')
+sys.dont_write_bytecode = True
+from bench_cluster import HOME, HTTP_PORT, AgentGroup, wait_for
+
 ROUNDS = int(os.environ.get('BENCH_ROUNDS', 5))
 SERVICES = 500
 FAILING_SERVICES = 50
@@ -79,21 +78,12 @@ class Browser:
         return painted['result']['value']
 
 
-def free_ports(*names):
-    with contextlib.ExitStack() as stack:
-        return {name: stack.enter_context(socket.create_server(('127.0.0.1', 0))).getsockname()[1] for name in names}
+def wait_for_summary(agent, problems):
+    def is_complete():
+        summary = agent.get('/v1/health/summary')
+        return summary['Services'] == SERVICES and len(summary['Problems']) == problems
 
-
-def await_summary(agent_url, problems):
-    """Waits until the health summary has all services and the given number of problems."""
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while time.monotonic() < deadline:
-        with contextlib.suppress(OSError), urllib.request.urlopen(agent_url + '/v1/health/summary') as response:
-            summary = json.load(response)
-            if summary['Services'] == SERVICES and len(summary['Problems']) == problems:
-                return
-        time.sleep(0.2)
-    sys.exit('the agent did not report %d services and %d problems within %d seconds' % (SERVICES, problems, TIMEOUT_SECONDS))
+    wait_for(f'a health summary with {SERVICES} services and {problems} problems', is_complete)
 
 
 def main():
@@ -104,26 +94,21 @@ def main():
     with contextlib.ExitStack() as stack:
         # Chromium's child processes can still be writing to the profile when it is deleted.
         directory = stack.enter_context(tempfile.TemporaryDirectory(prefix='bench', ignore_cleanup_errors=True))
-        ports = free_ports('http', 'serf_lan', 'server')
         services = [{'name': 'service-%d' % number, 'check': {'ttl': '1h', 'status': 'passing'}} for number in range(SERVICES)]
-        with open(directory + '/agent.json', 'w') as file:
-            json.dump({'server': True, 'bootstrap_expect': 1, 'bind_addr': '127.0.0.1', 'data_dir': directory + '/data',
-                       'ports': {**ports, 'dns': -1}, 'ui_config': {'enabled': True}, 'services': services}, file)
-        stack.enter_context(running([HOME + '/target/registry/bin/registry', 'agent', '-config-file', file.name], stdout=subprocess.DEVNULL))
+        group = stack.enter_context(AgentGroup(HOME + '/target/registry/bin/registry'))
+        agent = group.start('server', 1, server=True, bootstrap_expect=1, ui_config={'enabled': True}, services=services)
         # Chromium reads commands from file descriptor 3 and writes responses to 4. Its sandbox does not work for root.
         command = ['sh', '-c', 'exec "$@" 3<&0 4>&1 >/dev/null', 'sh', chromium, '--headless=new', '--remote-debugging-pipe',
                    '--disable-gpu', '--disable-background-networking', '--disable-component-update', '--no-first-run',
                    '--user-data-dir=' + directory + '/profile', *(['--no-sandbox'] if os.geteuid() == 0 else [])]
         browser = Browser(stack.enter_context(running(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)))
 
-        agent_url = 'http://127.0.0.1:%d' % ports['http']
         print('| Time until the Overview of %d services is painted, ms | First | Median | Slowest |\n|---|---:|---:|---:|' % SERVICES)
         for failing in 0, FAILING_SERVICES:
             for service in services[:failing]:
-                url = '%s/v1/agent/check/fail/service:%s' % (agent_url, service['name'])
-                urllib.request.urlopen(urllib.request.Request(url, method='PUT')).close()
-            await_summary(agent_url, failing)
-            loads = [browser.load_millis(agent_url + '/ui/') for _ in range(ROUNDS)]
+                agent.put('/v1/agent/check/fail/service:' + service['name'])
+            wait_for_summary(agent, failing)
+            loads = [browser.load_millis(f'http://{agent.address}:{HTTP_PORT}/ui/') for _ in range(ROUNDS)]
             print('| %d services down | %.0f | %.0f | %.0f |' % (failing, loads[0], statistics.median(loads), max(loads)))
 
 

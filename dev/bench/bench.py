@@ -16,23 +16,13 @@ import resource
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
-import urllib.request
 
 sys.dont_write_bytecode = True
-from bench_cluster import HOME, Cluster, cpu_seconds, find_programs, select, use_x25519, wait_for
-
-sys.path.insert(0, HOME + '/it-tests/conformance')
-import random_calls
+from bench_cluster import ACL, HTTP_PORT, AgentGroup, Cluster, find_programs, select, use_x25519, wait_for
 
 ROUNDS = int(os.environ.get('BENCH_ROUNDS', 5))
 IDLE_SECONDS = 10
-
-
-def cpu(side):
-    """Returns the CPU seconds that the processes of one program have used."""
-    return sum(map(cpu_seconds, side.processes))
 
 
 def memory(process):
@@ -47,63 +37,53 @@ def exited_children_cpu():
     return usage.ru_utime + usage.ru_stime
 
 
-def first_response(program, network, directory):
-    """Returns the seconds from starting a server until it responds to an HTTP request."""
-    address = network + '.1'
-    command = [program, 'agent', '-server', '-bootstrap-expect=1', '-data-dir', directory + '/first', '-bind', address,
-               '-client', address, '-http-port', str(random_calls.HTTP)]
-    begin = time.monotonic()
-    server = subprocess.Popen(command, stdout=subprocess.DEVNULL)
-    try:
-        while server.poll() is None:
-            try:
-                urllib.request.urlopen('http://%s:%d/v1/status/leader' % (address, random_calls.HTTP)).close()
-                return time.monotonic() - begin
-            except OSError:
-                time.sleep(0.005)
-        sys.exit('%s exited with status %d' % (program, server.returncode))
-    finally:
-        server.kill()
-        server.wait()
-
-
-def measure(program, network, directory):
-    """Starts a server and a client agent, sends requests to the client agent, and yields the rows of the table."""
+def measure_first_response(program):
+    """Yields the time from starting a server until it responds to an HTTP request, and its CPU time until then."""
     before = exited_children_cpu()
-    yield 'first response of a server, s', first_response(program, network, directory)
+    with AgentGroup(program) as group:
+        begin = time.monotonic()
+        server = group.start('server', 1, server=True, bootstrap_expect=1)
+        wait_for('the first response', lambda: server.get('/v1/status/leader') is not None, 0.005)
+        yield 'first response of a server, s', time.monotonic() - begin
     yield '… its CPU, s', exited_children_cpu() - before
-    begin = time.monotonic()
-    side = random_calls.Side(program, network, directory, client=True, is_consul=program.endswith('consul'))
-    try:
-        yield 'server and client agent, start, s', time.monotonic() - begin
-        yield '… CPU of both, s', cpu(side)
-        begin, before = time.monotonic(), cpu(side)
-        for number in range(1000):
-            side.call('PUT', '/v1/kv/bench/%d' % (number % 100), '%0100d' % number)
-            if number == 199:
-                yield 'first 200 writes through the client agent, s', time.monotonic() - begin
-        yield 'first 1,000 writes, s', time.monotonic() - begin
-        yield '… CPU of both for each, ms', cpu(side) - before
-        begin, before = time.monotonic(), exited_children_cpu()
-        subprocess.run([program, 'members', '-http-addr=%s:%d' % (side.address, random_calls.HTTP)], stdout=subprocess.DEVNULL, check=True)
-        yield 'command members, s', time.monotonic() - begin
-        yield '… CPU of the command, s', exited_children_cpu() - before
-        time.sleep(IDLE_SECONDS)
-        before = cpu(side)
-        time.sleep(IDLE_SECONDS)
-        yield 'both idle, CPU, ms/s', (cpu(side) - before) * 1000 / IDLE_SECONDS
-        for name, process in zip(('server', 'client agent'), side.processes):
-            resident, private = memory(process)
-            yield 'memory (RSS) of the %s, MB' % name, resident
-            yield 'private memory of the %s, MB' % name, private
-    finally:
-        side.close()
 
 
 def measure_startup(program):
-    guard, networks = random_calls.networks()
-    with guard, tempfile.TemporaryDirectory(prefix='bench') as directory:
-        yield from measure(program, networks[0], directory)
+    """Starts a server and a client agent with ACLs, sends requests to the client agent, and yields the rows of the table."""
+    yield from measure_first_response(program)
+    settings = dict(acl=ACL, performance={'raft_multiplier': 1}, disable_coordinates=True, log_level='warn')
+    with AgentGroup(program) as group:
+        begin = time.monotonic()
+        server = group.start('server', 1, server=True, bootstrap_expect=1, **settings)
+        client = group.start('client', 2, retry_join=[server.address], retry_interval='1s', **settings)
+        group.wait_until_passing(client)
+        # The start includes the setup of ACLs for four applications.
+        for name in 'web', 'db', 'cache', 'queue':
+            rules = f'service_prefix "{name}" {{ policy = "write" }} node_prefix "" {{ policy = "read" }}'
+            client.put('/v1/acl/policy', {'Name': name, 'Rules': rules})
+            client.put('/v1/acl/token', {'Policies': [{'Name': name}]})
+        yield 'server and client agent, start, s', time.monotonic() - begin
+        yield '… CPU of both, s', group.cpu_seconds()
+        begin, before = time.monotonic(), group.cpu_seconds()
+        # Each write opens a new connection.
+        for number in range(1000):
+            client.put('/v1/kv/bench/%d' % (number % 100), '%0100d' % number)
+            if number == 199:
+                yield 'first 200 writes through the client agent, s', time.monotonic() - begin
+        yield 'first 1,000 writes, s', time.monotonic() - begin
+        yield '… CPU of both for each, ms', group.cpu_seconds() - before
+        begin, before = time.monotonic(), exited_children_cpu()
+        subprocess.run([program, 'members', f'-http-addr={client.address}:{HTTP_PORT}'], stdout=subprocess.DEVNULL, check=True)
+        yield 'command members, s', time.monotonic() - begin
+        yield '… CPU of the command, s', exited_children_cpu() - before
+        time.sleep(IDLE_SECONDS)
+        before = group.cpu_seconds()
+        time.sleep(IDLE_SECONDS)
+        yield 'both idle, CPU, ms/s', (group.cpu_seconds() - before) * 1000 / IDLE_SECONDS
+        for name, agent in ('server', server), ('client agent', client):
+            resident, private = memory(agent.process)
+            yield 'memory (RSS) of the %s, MB' % name, resident
+            yield 'private memory of the %s, MB' % name, private
 
 
 def measure_registration(program):

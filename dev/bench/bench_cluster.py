@@ -1,4 +1,4 @@
-"""Starts and measures clusters of Consul or registry agents for the benchmarks."""
+"""Starts and measures Consul or registry agents for the benchmarks and for it-tests/conformance/random_calls.py."""
 import base64
 import contextlib
 import functools
@@ -17,7 +17,9 @@ import time
 
 HOME = os.path.abspath(os.path.dirname(__file__) + '/../..')
 HTTP_PORT, DNS_PORT = 28500, 28600
+PORTS = {'http': HTTP_PORT, 'dns': DNS_PORT, 'server': 28300, 'serf_lan': 28301, 'serf_wan': 28302}
 TOKEN = '6b1f4c1e-7a0d-4f5e-9c55-0d8f3a2b7e11'
+ACL = {'enabled': True, 'default_policy': 'deny', 'tokens': {'master': TOKEN, 'agent': TOKEN, 'default': TOKEN}}
 TIMEOUT_SECONDS = 300
 # A command prefix that kills the process when the thread that started it exits.
 EXIT_WITH_PARENT = ['setpriv', '--pdeathsig', 'KILL']
@@ -174,14 +176,14 @@ class Agent:
     def __init__(self, program, config):
         self.program = program
         self.name, self.address, self.data_dir = config['node_name'], config['bind_addr'], config['data_dir']
-        self.ca_file = config.get('ca_file')
+        self.ca_file, self.log_file = config.get('ca_file'), f'{self.data_dir}.log'
         self.earlier_cpu_seconds = self.earlier_peak_rss_mb = 0
         with open(f'{self.data_dir}.json', 'w') as file:
             json.dump(config, file)
         self.start()
 
     def start(self):
-        with open(f'{self.data_dir}.log', 'a') as log:
+        with open(self.log_file, 'a') as log:
             command = [*EXIT_WITH_PARENT, self.program, 'agent', '-config-file', f'{self.data_dir}.json']
             self.process = subprocess.Popen(command, stdout=log, stderr=log)
 
@@ -197,9 +199,12 @@ class Agent:
     def is_running(self):
         return self.process.poll() is None
 
-    def connect(self, token=TOKEN, failures=None):
+    def require_running(self):
         if not self.is_running():
             raise BenchmarkError(f'{self.name} exited with status {self.process.returncode}')
+
+    def connect(self, token=TOKEN, failures=None):
+        self.require_running()
         return Client(self.address, self.ca_file, token, failures)
 
     def get(self, path):
@@ -225,46 +230,94 @@ class Agent:
         return max(self.earlier_peak_rss_mb, self.memory_mb('VmHWM'))
 
 
-class Cluster:
-    """A cluster on its own loopback network. Entering the context waits until the cluster is ready.
+class AgentGroup:
+    """Agents of one program on their own loopback network, such as 127.63.0.0/24.
 
-    secure enables ACLs and gossip encryption. tls enables mutual TLS between agents, and replaces HTTP with HTTPS.
     Leaving the context kills the agents. Their logs are kept after an exception, or if keep_logs is set.
     """
 
-    def __init__(self, program, servers, clients=0, secure=False, tls=False, raft_multiplier=1):
+    def __init__(self, program):
+        self.program = program
         self.directory = tempfile.mkdtemp(prefix='bench')
         self.reservation, self.network = reserve_network()
+        self.agents = []
         self.keep_logs = False
-        addresses = [f'{self.network}.{i + 1}' for i in range(servers + clients)]
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, exception_type, *_):
+        for agent in self.agents:
+            agent.kill()
+        self.reservation.close()
+        if exception_type or self.keep_logs:
+            for agent in self.agents:
+                shutil.rmtree(agent.data_dir, ignore_errors=True)
+            print(f"The agents' logs are in {self.directory}", file=sys.stderr)
+        else:
+            shutil.rmtree(self.directory)
+
+    def address(self, host):
+        return f'{self.network}.{host}'
+
+    def start(self, name, host, **settings):
+        """Starts an agent on the address with the given host number, and returns it without waiting until it is ready."""
+        config = {'node_name': name, 'data_dir': f'{self.directory}/{name}', 'bind_addr': self.address(host),
+                  'client_addr': self.address(host), 'ports': PORTS, 'disable_update_check': True}
+        self.agents.append(Agent(self.program, config | settings))
+        return self.agents[-1]
+
+    def wait_until_passing(self, agent):
+        """Waits until the catalog lists the agent as passing. Restarts a Consul agent that exits before then.
+
+        Consul 1.7.3 can panic at startup (https://github.com/hashicorp/consul/issues/7955). It also exits if its DNS or
+        HTTP server takes more than a second to start.
+        """
+        def is_passing():
+            for each in self.agents:
+                if not each.is_running() and 'consul' in os.path.basename(self.program):
+                    each.start()
+                else:
+                    each.require_running()
+            with Client(agent.address, agent.ca_file) as client:
+                return any(check['Status'] == 'passing' for check in client.get(f'/v1/health/node/{agent.name}'))
+
+        wait_for(f'{agent.name} to join', is_passing, 0.05)
+
+    def cpu_seconds(self):
+        return sum(agent.cpu_seconds() for agent in self.agents)
+
+
+class Cluster(AgentGroup):
+    """The standard cluster of the benchmarks. Entering the context waits until the cluster is ready.
+
+    secure enables ACLs and gossip encryption. tls enables mutual TLS between agents, and replaces HTTP with HTTPS.
+    """
+
+    def __init__(self, program, servers, clients=0, secure=False, tls=False, raft_multiplier=1):
+        super().__init__(program)
         common = {
-            'ports': {'http': HTTP_PORT, 'dns': DNS_PORT, 'server': 28300, 'serf_lan': 28301, 'serf_wan': 28302},
-            'retry_join': addresses[:servers],
+            'retry_join': [self.address(i + 1) for i in range(servers)],
             'retry_interval': '1s',
-            'disable_update_check': True,
             'performance': {'raft_multiplier': raft_multiplier},
             'limits': {'http_max_conns_per_client': 10_000},
         }
         if secure:
-            common['encrypt'] = base64.b64encode(bytes(range(32))).decode()
-            tokens = {'master': TOKEN, 'agent': TOKEN, 'default': TOKEN}
-            common['acl'] = {'enabled': True, 'default_policy': 'deny', 'tokens': tokens}
+            common.update(acl=ACL, encrypt=base64.b64encode(bytes(range(32))).decode())
         if tls:
-            common['ports'].update(http=-1, https=HTTP_PORT)
+            common['ports'] = dict(PORTS, http=-1, https=HTTP_PORT)
             common['ca_file'], _ = self.create_certificate('ca', 'basicConstraints=critical,CA:true', 'keyUsage=keyCertSign')
             common.update(verify_incoming_rpc=True, verify_outgoing=True, verify_server_hostname=True)
 
-        self.agents = []
-        for i, address in enumerate(addresses):
-            role = 'server' if i < servers else 'client'
-            name = f'{role}{i + 1}'
-            config = dict(common, node_name=name, data_dir=f'{self.directory}/{name}', bind_addr=address, client_addr=address)
-            if i < servers:
+        for host in range(1, servers + clients + 1):
+            role = 'server' if host <= servers else 'client'
+            name, config = f'{role}{host}', dict(common)
+            if role == 'server':
                 config.update(server=True, bootstrap_expect=servers)
             if tls:
                 config['cert_file'], config['key_file'] = self.create_certificate(
-                    name, 'basicConstraints=CA:false', f'subjectAltName=DNS:{role}.dc1.consul,DNS:localhost,IP:{address}')
-            self.agents.append(Agent(program, config))
+                    name, 'basicConstraints=CA:false', f'subjectAltName=DNS:{role}.dc1.consul,DNS:localhost,IP:{self.address(host)}')
+            self.start(name, host, **config)
         self.servers, self.clients = self.agents[:servers], self.agents[servers:]
 
     def create_certificate(self, name, *extensions):
@@ -289,23 +342,9 @@ class Cluster:
             on_failure.pop_all()
         return self
 
-    def __exit__(self, exception_type, *_):
-        for agent in self.agents:
-            agent.kill()
-        self.reservation.close()
-        if exception_type or self.keep_logs:
-            for agent in self.agents:
-                shutil.rmtree(agent.data_dir, ignore_errors=True)
-            print(f"The agents' logs are in {self.directory}", file=sys.stderr)
-        else:
-            shutil.rmtree(self.directory)
-
     def leader_and_follower(self):
         address = wait_for('a leader', lambda: self.servers[0].get('/v1/status/leader')).partition(':')[0]
         return sorted(self.servers, key=lambda server: server.address != address)[:2]
-
-    def cpu_seconds(self):
-        return sum(agent.cpu_seconds() for agent in self.agents)
 
 
 def reserve_network():

@@ -13,6 +13,8 @@ import subprocess
 import sys
 import threading
 import time
+
+sys.dont_write_bytecode = True
 import capture
 
 HTTP, DNS, SERVER = 37500, 37600, 37300

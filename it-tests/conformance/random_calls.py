@@ -4,7 +4,7 @@
   random_calls.py CONSUL REGISTRY [--client] [--seed N] [--count N] [--minutes N]
 
 CONSUL and REGISTRY are the executables. Each runs as a single server or, with --client, as a server plus a client agent that receives
-the calls. Both use the same configuration, on separate loopback networks (127.x.1.0 and 127.x.2.0).
+the calls. Both use the same configuration, on separate loopback networks.
 
 A sequence is a list of calls generated from a seed. After each write, the state that it may have changed is also read and compared.
 The sequences in sequences.txt run first, followed by generated ones starting at --seed. A sequence stops at its first unintended
@@ -20,19 +20,18 @@ import os
 import random
 import re
 import select
-import shutil
 import signal
 import socket
-import subprocess
 import sys
-import tempfile
 import time
 from urllib.parse import quote, unquote
 
-import capture
-
 HERE = os.path.dirname(os.path.abspath(__file__))
-HTTP, DNS, SERF, SERVER, SERF_WAN = 26500, 26600, 26301, 26300, 26302
+sys.dont_write_bytecode = True
+sys.path.append(HERE + '/../../dev/bench')
+import capture
+from bench_cluster import ACL, DNS_PORT, HTTP_PORT, AgentGroup, BenchmarkError
+
 UUID = re.compile(r'[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}')
 
 # A placeholder in every name. Each run replaces it with a unique number, so that leftover state such as a lock-delay has no effect.
@@ -41,8 +40,16 @@ RUN = '00000'
 LAST, EARLIER = 'LAST-ID', 'EARLIER-ID'
 # INDEX is a placeholder for the X-Consul-Index of the previous response. The method "PUT late" sends the body after a delay.
 
-# The management token, which is also each agent's agent token and default token. Requests pass other tokens as a query parameter.
-MASTER = '22222222-2222-2222-2222-222222222222'
+SETTINGS = {
+    'performance': {'raft_multiplier': 1},
+    'disable_coordinates': True,
+    'enable_script_checks': True,
+    'check_update_interval': '0s',
+    'session_ttl_min': '1s',
+    'acl': ACL,
+    'log_level': 'warn',
+}
+# Each agent's default token is the management token. Requests pass the tokens for these rules as a query parameter.
 RULES = [
     'service_prefix "web" { policy = "write" } node_prefix "" { policy = "read" }',
     'service_prefix "" { policy = "read" } key_prefix "" { policy = "write" }',
@@ -58,67 +65,26 @@ SYNC_TIMEOUT_SECONDS = 10
 class Side:
     """A running Consul or registry: either one server, or a server and a client agent."""
 
-    def __init__(self, executable, network, directory, client, is_consul):
-        self.address = network + '.1'
+    def __init__(self, group, client):
+        self.group = group
+        self.address = group.address(1)
         self.ids = []
         self.index = '0'
-        self.processes = []
-        self.log = os.path.join(directory, 'log')
         if client:
-            self.start(executable, directory, 's1', network + '.2', server=True, bootstrap_expect=1)
-            self.start(executable, directory, 'n1', self.address, retry_join=[network + '.2'], retry_interval='1s')
+            server = self.start('s1', 2, server=True, bootstrap_expect=1)
+            agent = self.start('n1', 1, retry_join=[server.address], retry_interval='1s')
         else:
-            self.start(executable, directory, 'n1', self.address, server=True, bootstrap_expect=1)
-        self.await_ready(is_consul)
+            agent = self.start('n1', 1, server=True, bootstrap_expect=1)
+        try:
+            group.wait_until_passing(agent)
+        except BenchmarkError as error:
+            # The summary of a test run shows only the first lines of this message.
+            sys.exit('%s failed to start: %s\n%s' % (group.program, error, self.log_tails(15)))
+        self.create_tokens()
 
-    def start(self, executable, directory, node, address, **settings):
-        config = {
-            'node_name': node,
-            'node_id': '11111111-2222-3333-4444-5555555555' + node.encode().hex()[:2],
-            'data_dir': os.path.join(directory, node),
-            'bind_addr': address,
-            'client_addr': address,
-            'ports': {'http': HTTP, 'dns': DNS, 'serf_lan': SERF, 'serf_wan': SERF_WAN, 'server': SERVER, 'grpc': -1},
-            'performance': {'raft_multiplier': 1},
-            'disable_coordinates': True,
-            'disable_update_check': True,
-            'enable_script_checks': True,
-            'check_update_interval': '0s',
-            'session_ttl_min': '1s',
-            'acl': {'enabled': True, 'default_policy': 'deny', 'tokens': {'master': MASTER, 'agent': MASTER, 'default': MASTER}},
-            'log_level': 'warn',
-            **settings,
-        }
-        file = os.path.join(directory, node + '.json')
-        with open(file, 'w') as out:
-            json.dump(config, out)
-        self.processes.append(self.run(['setpriv', '--pdeathsig', 'KILL', executable, 'agent', '-config-file', file]))
-
-    def run(self, command):
-        with open(self.log, 'a') as log:
-            return subprocess.Popen(command, stdout=log, stderr=log)
-
-    def await_ready(self, is_consul):
-        """Waits until the agents serve requests. Restarts a Consul agent that exits before then, as its systemd unit would.
-
-        Consul 1.7.3 can panic at startup (https://github.com/hashicorp/consul/issues/7955). It also exits if its DNS or HTTP server
-        takes more than a second to start.
-        """
-        deadline = time.monotonic() + 120
-        while time.monotonic() < deadline:
-            if is_consul:
-                self.processes = [each if each.poll() is None else self.run(each.args) for each in self.processes]
-            elif not self.is_alive():
-                break
-            try:
-                if b'"passing"' in self.call('GET', '/v1/health/node/n1')[2]:
-                    return self.create_tokens()
-            except OSError:
-                pass
-            time.sleep(0.05)
-        # The summary of a test run shows only the first lines of this message.
-        statuses = [each.poll() for each in self.processes]
-        sys.exit('an agent failed to start: exit statuses %s\n%s' % (statuses, ''.join(open(self.log).readlines()[-15:])))
+    def start(self, node, host, **settings):
+        node_id = '11111111-2222-3333-4444-5555555555' + node.encode().hex()[:2]
+        return self.group.start(node, host, node_id=node_id, **SETTINGS, **settings)
 
     def create_tokens(self):
         for token, rules in zip(TOKENS, RULES):
@@ -127,12 +93,12 @@ class Side:
             assert created[0] == 200, created
 
     def is_alive(self):
-        return all(process.poll() is None for process in self.processes)
+        return all(agent.is_running() for agent in self.group.agents)
 
-    def close(self):
-        for process in self.processes:
-            process.kill()
-            process.wait()
+    def log_tails(self, lines):
+        """Returns the last lines of each agent's log, starting with the agents that have exited."""
+        agents = sorted(self.group.agents, key=lambda agent: agent.is_running())
+        return ''.join(line for agent in agents for line in open(agent.log_file).readlines()[-lines:])
 
     def call(self, method, path, body=None, late=False):
         """Returns the status, the headers with lowercase names, and the body. Status 0 means that no response was received.
@@ -143,7 +109,7 @@ class Side:
         head = '%s %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n' % (method, path)
         if body is not None:
             head += 'Content-Length: %d\r\n' % len(content)
-        with socket.create_connection((self.address, HTTP), timeout=30) as connection:
+        with socket.create_connection((self.address, HTTP_PORT), timeout=30) as connection:
             response = http.client.HTTPResponse(connection, method=method)
             try:
                 for chunk in [head.encode() + b'\r\n', content[:1], content[1:]] if late else [head.encode() + b'\r\n' + content]:
@@ -157,7 +123,7 @@ class Side:
     def wait(self, path):
         """Starts a blocking query. Returns its connection and the current response body."""
         _, headers, text = self.call('GET', path)
-        connection = socket.create_connection((self.address, HTTP))
+        connection = socket.create_connection((self.address, HTTP_PORT))
         change = '%sindex=%s&wait=60s' % ('&' if '?' in path else '?', headers.get('x-consul-index'))
         connection.sendall(('GET %s%s HTTP/1.1\r\nHost: localhost\r\n\r\n' % (path, change)).encode())
         return connection, text
@@ -165,7 +131,7 @@ class Side:
     def resolve(self, kind, name, retries=3):
         """Sends a DNS query and returns the result like `call`. The status is the response code, or 0 on timeout. Records are sorted."""
         try:
-            response = capture.dns_parse(capture.dns_query((self.address, DNS), name, kind))
+            response = capture.dns_parse(capture.dns_query((self.address, DNS_PORT), name, kind))
         except TimeoutError:  # Retry, as a resolver would.
             return self.resolve(kind, name, retries - 1) if retries else (0, {}, b'')
         records = {part: sorted(response[part], key=json.dumps) for part in ('answer', 'authority', 'additional')}
@@ -646,7 +612,7 @@ class Comparison:
             side.index = index
         found = found or self.undeclared(self.missed_wakeups(waits, sync_timeout))
         if not all(side.is_alive() for side in self.sides):
-            sys.exit('an agent exited after %s\n%s' % (text(sequence), ''.join(open(side.log).read()[-3000:] for side in self.sides)))
+            sys.exit('an agent exited after %s\n%s' % (text(sequence), ''.join(side.log_tails(30) for side in self.sides)))
         # If only one side rejected a write, the states have diverged and later differences are meaningless.
         return found if self.undeclared(found) or effects(call) else []
 
@@ -703,18 +669,6 @@ def sequences(arguments):
         seed += 1
 
 
-def networks():
-    """Reserves two loopback networks. Returns the socket that holds the reservation, and the network prefixes."""
-    for second in range(64, 255):
-        guard = socket.socket()
-        try:
-            guard.bind(('127.%d.0.1' % second, HTTP))
-            return guard, ['127.%d.%d' % (second, third) for third in (1, 2)]
-        except OSError:
-            guard.close()
-    sys.exit('no free loopback network')
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('consul')
@@ -727,14 +681,9 @@ def main():
     with open(os.path.join(HERE, 'allow.txt')) as file:
         allowed = [re.compile(pattern, re.S) for pattern in re.findall('^random "(.+)" ', file.read(), re.M)]
     signal.signal(signal.SIGTERM, lambda *_: sys.exit('terminated'))
-    directory = tempfile.mkdtemp(prefix='random-calls')
-    guard, (one, other) = networks()
-    sides, kinds, count, start = [], {}, 0, time.monotonic()
-    try:
-        for executable, network in (arguments.consul, one), (arguments.registry, other):
-            os.mkdir(os.path.join(directory, network))
-            sides.append(Side(executable, network, os.path.join(directory, network), arguments.client, is_consul=network == one))
-        comparison = Comparison(*sides, allowed)
+    kinds, count, start = {}, 0, time.monotonic()
+    with AgentGroup(arguments.consul) as consul, AgentGroup(arguments.registry) as registry:
+        comparison = Comparison(Side(consul, arguments.client), Side(registry, arguments.client), allowed)
         for name, sequence in sequences(arguments):
             count += 1
             for difference in comparison.run(sequence):
@@ -742,11 +691,6 @@ def main():
                 if kind not in kinds:
                     kinds[kind] = difference
                     print('%s\n  %s\n%s\n' % (name, difference, text(comparison.shorten(sequence, difference))), flush=True)
-    finally:
-        for side in sides:
-            side.close()
-        shutil.rmtree(directory)
-        guard.close()
     print('%d sequences, %d calls in %d s: %d kinds of undeclared differences' % (count, comparison.calls, time.monotonic() - start, len(kinds)))
     sys.exit(1 if kinds else 0)
 
