@@ -152,7 +152,7 @@ final class NodeStorage {
         }
         GossipMembership gossip = gossip(node.id());
         shutdown.onSignal(gossip::cancelStartupWaits);
-        if (raftStorage != null && config.node().devMode() && !gossip.hasSeeds()) {
+        if (raftStorage != null && config.node().isolated()) {
             // Bootstrap permanently before any member can connect. With the name and address of a stopped server, this
             // agent would otherwise join that server's cluster as its reinstallation.
             raftStorage.bind(UUID.randomUUID().toString(), List.of(raftStorage.raftId()));

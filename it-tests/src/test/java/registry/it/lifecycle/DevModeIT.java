@@ -7,11 +7,14 @@ import static registry.testsupport.Waits.WAIT_TIMEOUT;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Cluster;
+import registry.it.fixture.Launcher;
 import registry.it.fixture.Node;
 
 /** Tests where an agent with {@code -dev} keeps its files. {@code HarmlessCommandsIT} gives it a real server's data. */
@@ -94,6 +97,43 @@ final class DevModeIT {
                     || former.get("/v1/kv/price").isOk());
             assertThat(former.get("/v1/kv/price").status()).isEqualTo(404);
             assertThat(former.agent().log()).doesNotContain("set the Raft data aside");
+        }
+    }
+
+    @Test
+    void namesRemedyIfNoTemporaryDirectoryIsWritable() {
+        Launcher.Result result = Launcher.run(
+                List.of(Launcher.registry().toString(), "agent", "-dev"),
+                Map.of("TMPDIR", "/sys", "REGISTRY_JAVA_OPTS", "-Djava.io.tmpdir=/sys"),
+                "");
+
+        assertThat(result.exit()).isOne();
+        assertThat(result.all()).contains("set TMPDIR to a writable directory");
+    }
+
+    /** The documentation of Consul's image starts a development cluster in this way. */
+    @Test
+    void restartedFirstServerRejoinsDevelopmentCluster() throws Exception {
+        AgentPorts ports = AgentPorts.free();
+        List<String> join = List.of("127.0.0.1:" + ports.gossip());
+        try (AgentProcess first =
+                        dev(directory).with("node_name", "a").ports(ports).start();
+                AgentProcess second = dev(directory)
+                        .with("node_name", "b")
+                        .with("retry_join", join)
+                        .start();
+                AgentProcess third = dev(directory)
+                        .with("node_name", "c")
+                        .with("retry_join", join)
+                        .start()) {
+            await().until(() -> third.getJson("/v1/status/peers").size() == 3);
+            first.put("/v1/kv/price", "42");
+
+            first.kill();
+            first.restart();
+
+            second.put("/v1/agent/join/" + join.getFirst(), "");
+            await().until(() -> first.get("/v1/kv/price?raw").text().equals("42"));
         }
     }
 

@@ -41,8 +41,10 @@ public final class ConfigLoader {
     private static final Set<String> MESH_KEYS =
             Set.of("service.connect", "service.kind", "service.proxy", "primary_gateways");
 
-    private static final List<String> JOIN_KEYS =
-            List.of("start_join", "retry_join", "start_join_wan", "retry_join_wan");
+    /** The keys with which a real agent's file would give a test cluster access to that agent's files or cluster. */
+    private static final List<String> KEYS_IGNORED_IN_TEST_CLUSTER = Stream.concat(
+                    Stream.of("snapshot_agent", "pid_file", "log_file"), ConfigBinder.JOIN_KEYS.stream())
+            .toList();
 
     private static final String DEV_DEFAULTS = """
             {"server": true, "bind_addr": "127.0.0.1", "log_level": "DEBUG", "enable_debug": true,
@@ -400,31 +402,14 @@ public final class ConfigLoader {
         }
         watches.addAll(binder.watches(tree, invalidWatches.keySet()));
         tree.remove(DEFINITIONS);
-        if (source.file() != null) {
-            isolateTemporaryAgent(source.name(), tree);
-        }
-        Settings.merge(merged, tree);
-    }
-
-    /**
-     * Removes the keys with which a real agent's file would give a temporary agent access to the real cluster or its
-     * files. {@link ConfigBinder} handles the keys that {@code -dev} also ignores on the command line.
-     */
-    private void isolateTemporaryAgent(String file, ObjectNode tree) {
-        if (AgentDirectory.ofThisProcess().isPresent()) {
-            ignore(file, tree, JOIN_KEYS, "in a test cluster");
-            ignore(file, tree, List.of("snapshot_agent", "pid_file", "log_file"), "in a test cluster");
-        } else if (sources.devMode()) {
-            ignore(file, tree, JOIN_KEYS, "with -dev, because it may lead to a real cluster; to join, use a flag");
-        }
-    }
-
-    private void ignore(String file, ObjectNode tree, List<String> keys, String reason) {
-        for (String key : keys) {
-            if (tree.remove(key) != null) {
-                warnings.add("%s: %s is ignored %s".formatted(file, key, reason));
+        if (source.file() != null && AgentDirectory.ofThisProcess().isPresent()) {
+            for (String key : KEYS_IGNORED_IN_TEST_CLUSTER) {
+                if (tree.remove(key) != null) {
+                    warnings.add("%s: %s is ignored in a test cluster".formatted(source.name(), key));
+                }
             }
         }
+        Settings.merge(merged, tree);
     }
 
     /** Rejects or records a key, or adds it to {@code ineffective} if it deserves a warning. */

@@ -102,14 +102,17 @@ class ConfigLoaderTest {
                         warning -> assertThat(warning).startsWith("snapshot_agent is ignored with -dev"));
     }
 
-    @Test
-    void devModeTakesJoinAddressesOnlyFromCommandLine() throws ConfigException {
-        sources.file("site.hcl", "retryJoin = [\"10.0.0.1\"]")
-                .flags("{\"retry_join\": [\"10.0.0.2\"]}")
-                .fragment("retry_join = [\"10.0.0.3\"]");
-        assertThat(sources.config().gossip().retryJoin()).containsExactly("10.0.0.2", "10.0.0.1", "10.0.0.3");
-        assertThat(sources.dev().config().gossip().retryJoin()).containsExactly("10.0.0.2", "10.0.0.3");
-        assertThat(sources.warnings()).singleElement().asString().startsWith("site.hcl: retry_join is ignored");
+    @ParameterizedTest
+    @CsvSource({"db, true", "node-id, true", "agent.pid, false"})
+    void devModeIgnoresJoinAddressesOnlyWithDataDirectoryOfRealAgent(String file, boolean isReal, @TempDir Path dataDir)
+            throws Exception {
+        Files.createFile(dataDir.resolve(file));
+        sources.file("site.hcl", "retryJoin = [\"10.0.0.1\"]\ndata_dir = \"%s\"".formatted(dataDir));
+        assertThat(sources.config().gossip().retryJoin()).containsExactly("10.0.0.1");
+
+        assertThat(sources.dev().config().gossip().joinsOthers()).isEqualTo(!isReal);
+        assertThat(sources.warnings().stream().anyMatch(warning -> warning.startsWith("retry_join is ignored")))
+                .isEqualTo(isReal);
     }
 
     // The following tests cover how configuration files and flags are read and merged.

@@ -23,6 +23,13 @@ public final class TemporaryDirectories {
                 // Fall back to the default directory.
             }
         }
-        return Files.createTempDirectory(prefix).toAbsolutePath();
+        try {
+            return Files.createTempDirectory(prefix).toAbsolutePath();
+        } catch (IOException e) {
+            throw new IOException(
+                    "failed to create a temporary directory in \"%s\": %s; set TMPDIR to a writable directory"
+                            .formatted(System.getProperty("java.io.tmpdir"), DurableFiles.explain(e)),
+                    e);
+        }
     }
 }
