@@ -1,5 +1,9 @@
 package registry.common.harness;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -16,7 +20,7 @@ public final class AgentDirectory {
     /** The name of the environment variable, whose value is {@code PID:PATH}. */
     public static final String VARIABLE = "REGISTRY_TEST_AGENT";
 
-    private static final Optional<Path> OF_THIS_PROCESS = parse(System.getenv(VARIABLE));
+    private static final Optional<Path> OF_THIS_PROCESS = parse(readVariable());
 
     private AgentDirectory() {}
 
@@ -28,6 +32,23 @@ public final class AgentDirectory {
     /** Returns this agent's directory, or empty if {@code test-cluster} did not start the agent. */
     public static Optional<Path> ofThisProcess() {
         return OF_THIS_PROCESS;
+    }
+
+    /**
+     * Avoids {@link System#getenv}, because the configuration loader uses this class before the agent has called
+     * {@code HostEnvironment.startProcessesByForking}.
+     */
+    private static @Nullable String readVariable() {
+        try {
+            String environment = "\0" + new String(Files.readAllBytes(Path.of("/proc/self/environ")), UTF_8);
+            String prefix = "\0" + VARIABLE + "=";
+            int start = environment.indexOf(prefix);
+            return start < 0
+                    ? null
+                    : environment.substring(start + prefix.length(), environment.indexOf('\0', start + 1));
+        } catch (IOException unreadable) {
+            return null;
+        }
     }
 
     private static Optional<Path> parse(@Nullable String value) {
