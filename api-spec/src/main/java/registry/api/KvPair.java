@@ -9,7 +9,6 @@ import com.fasterxml.jackson.databind.annotation.JsonDeserialize;
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Base64;
 import org.jspecify.annotations.Nullable;
@@ -48,13 +47,13 @@ public record KvPair(
         /** A multiple of three, which Base64 encodes without padding. */
         private static final int SLICE_BYTES = 6_000;
 
-        /** The two Base64 characters of each 12-bit number. */
-        private static final short[] CHARACTER_PAIRS = new short[1 << 12];
+        /** The two Base64 characters of each 12-bit number. The first is in the low byte. */
+        private static final char[] CHARACTER_PAIRS = new char[1 << 12];
 
         static {
             String alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
             for (int i = 0; i < CHARACTER_PAIRS.length; i++) {
-                CHARACTER_PAIRS[i] = (short) ((alphabet.charAt(i / 64) << 8) | alphabet.charAt(i % 64));
+                CHARACTER_PAIRS[i] = (char) (alphabet.charAt(i / 64) | (alphabet.charAt(i % 64) << 8));
             }
         }
 
@@ -93,18 +92,29 @@ public record KvPair(
             out.disable(FLUSH_PASSED_TO_STREAM).flush();
             out.configure(FLUSH_PASSED_TO_STREAM, flushesStream);
 
-            var in = ByteBuffer.wrap(value);
-            var encoded = ByteBuffer.allocate(SLICE_BYTES / 3 * 4);
+            var encoded = new byte[SLICE_BYTES / 3 * 4];
             int from = 0;
             for (; from + SLICE_BYTES < value.length; from += SLICE_BYTES) {
-                for (int i = 0; i < SLICE_BYTES / 3; i++) {
-                    int bits = in.getInt(from + 3 * i) >>> 8; // Reads four bytes and keeps three.
-                    encoded.putInt(4 * i, (CHARACTER_PAIRS[bits >>> 12] << 16) | CHARACTER_PAIRS[bits & 0xFFF]);
-                }
-                stream.write(encoded.array());
+                encodeSlice(value, from, encoded);
+                stream.write(encoded);
             }
             stream.write(Base64.getEncoder().encode(Arrays.copyOfRange(value, from, value.length)));
             out.writeRaw('"');
+        }
+
+        /**
+         * Fills {@code encoded}. The loop avoids {@code ByteBuffer}, whose methods C2 does not inline after they were
+         * compiled early from the AOT cache. See docs/internals/performance.md.
+         */
+        private static void encodeSlice(byte[] value, int from, byte[] encoded) {
+            for (int in = from, out = 0; out < encoded.length; in += 3, out += 4) {
+                int bits = ((value[in] & 0xFF) << 16) | ((value[in + 1] & 0xFF) << 8) | (value[in + 2] & 0xFF);
+                int characters = CHARACTER_PAIRS[bits >>> 12] | (CHARACTER_PAIRS[bits & 0xFFF] << 16);
+                encoded[out] = (byte) characters;
+                encoded[out + 1] = (byte) (characters >> 8);
+                encoded[out + 2] = (byte) (characters >> 16);
+                encoded[out + 3] = (byte) (characters >> 24);
+            }
         }
     }
 }
