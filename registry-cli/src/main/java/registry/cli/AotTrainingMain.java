@@ -11,7 +11,7 @@ final class AotTrainingMain {
 
     /** Splits each argument at spaces and runs it as a command line. */
     public static void main(String[] lines) {
-        // Main.main also sets the process name and calls System.exit. Repeat both here to add the
+        // Main.main also sets the process name, and calls System.exit after a failure. Repeat both here to add the
         // classes that they load to the AOT cache.
         HostEnvironment.setProcessName(Main.class);
         for (String line : lines) {

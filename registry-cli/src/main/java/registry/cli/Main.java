@@ -222,7 +222,20 @@ public final class Main {
             }
             AsyncLogStream.replaceStandardOutputs(AgentLog::logDroppedLines);
         }
-        System.exit(run(args));
+        int code = run(args);
+        // System.exit opens every jar to search for a logger. Returning is cheaper, and also runs the shutdown hooks.
+        if (code != 0 || hasOtherNonDaemonThread()) {
+            System.exit(code);
+        }
+    }
+
+    private static boolean hasOtherNonDaemonThread() {
+        for (Thread thread : Thread.getAllStackTraces().keySet()) {
+            if (!thread.isDaemon() && !thread.equals(Thread.currentThread())) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private static boolean isAgent(String[] args) {

@@ -50,7 +50,10 @@ public final class NativeMain {
         String mainClass = line[optionCount + 2];
         String[] args = Arrays.copyOfRange(line, optionCount + 3, line.length);
         switch (mainClass) {
-            case "registry.cli.Main" -> Main.main(args);
+            case "registry.cli.Main" -> {
+                Main.main(args);
+                System.exit(0); // Returning would bypass ImmediateHalt.
+            }
             case "registry.haproxy.HaproxyMain" -> {
                 loadLogbackXml();
                 HaproxyMain.main(args);
