@@ -1,6 +1,6 @@
 #!/bin/sh
-# Creates the ahead-of-time (AOT) caches of the distribution in $1. A cache contains loaded and linked classes and
-# shortens startup. Each one comes from a training run:
+# Creates the ahead-of-time (AOT) caches of the distribution in $1. A cache contains loaded and linked classes,
+# and the list of the methods that were compiled. Each one comes from a training run:
 #   lib/agent.aot    one of three servers, which acts as both follower and leader
 #   lib/cli.aot      a selection of CLI commands
 # The launcher uses a cache only with the JDK named in the cache's .jdk file. AOT=no skips the caches. A failure prints
@@ -102,13 +102,15 @@ service {
 EOF
 # The launcher splits JVM options at spaces, which $home may contain.
 ln -s "$home/lib" "$work/lib"
-agent agent "$http" "-XX:AOTCacheOutput=$work/lib/agent.aot" -server -bootstrap-expect 3
+# An agent compiles the methods in its cache early, at the level that they reached here. Level 2 is cheap to compile and
+# has almost no profiling code. A method that becomes hot is still profiled and compiled by C2.
+agent agent "$http" "-XX:TieredStopAtLevel=2 -XX:AOTCacheOutput=$work/lib/agent.aot" -server -bootstrap-expect 3
 server=$!
-agent client $((http + 30)) ""
+agent client $((http + 30)) -XX:TieredStopAtLevel=1
 client=$!
 trained=$server others=$client
 for other in 1 2; do
-    agent "other$other" $((http + other * 10)) "" -server -bootstrap-expect 3
+    agent "other$other" $((http + other * 10)) -XX:TieredStopAtLevel=1 -server -bootstrap-expect 3
     others="$others $!"
 done
 
@@ -164,33 +166,77 @@ use() {
     api=http://127.0.0.1:$1/v1
     call -X PUT -d '{"Name":"web","Port":'"$1"',"Check":{"HTTP":"'"$api"'/status/leader","Interval":"1s"}}' \
         "$api/agent/service/register"
-    call -X PUT -d '{"Name":"tcp","TCP":"127.0.0.1:'"$1"'","Interval":"1s"}' "$api/agent/check/register"
     call -X PUT -d one "$api/kv/aot/key"
-    call -X PUT -d '{"Name":"aot","TTL":"30s"}' "$api/session/create"
     for path in agent/self agent/members agent/services agent/checks catalog/nodes catalog/services catalog/service/web \
         'health/service/web?passing' health/node/agent health/state/any 'kv/aot/key' 'kv/aot?recurse' session/list status/peers \
-        'health/service/web?index=1&wait=1s' 'kv/aot/key?index=1000000&wait=1s' 'agent/metrics'; do
+        'kv/aot/key?index=1000000&wait=10ms' 'agent/metrics'; do
         call "$api/$path"
     done
     call "http://127.0.0.1:$1/ui/"
-    for protocol in --http1.1 --http2; do
-        call "$protocol" --insecure "https://127.0.0.1:$(($1 + 5))/v1/kv/aot/key"
-    done
-    # Query the address of web.service.consul over TCP.
-    printf '\0\044\0\1\1\0\0\1\0\0\0\0\0\0\3web\7service\6consul\0\0\1\0\1' | call "telnet://127.0.0.1:$(($1 + 1))"
+    call --http2 --insecure "https://127.0.0.1:$(($1 + 5))/v1/kv/aot/key"
 }
+
+# The JVM compiles a method after 256 calls.
+repetitions=$(seq 300)
+
+# Requests the URLs in $1 in turn, once for each repetition. The other arguments are options of curl.
+repeat() {
+    urls=$1
+    shift
+    for _ in $repetitions; do
+        # shellcheck disable=SC2086
+        printf 'url = "%s"\n' $urls
+    done | curl -s -m 30 --fail-early --config - "$@" >/dev/null 2>&1
+}
+
+# Repeats the requests that applications send all day.
+exercise() {
+    api=http://127.0.0.1:$1/v1
+    repeat "$api/agent/service/deregister/app $api/agent/service/register" -X PUT \
+        -d '{"Name":"app","Tags":["v1"],"Port":80,"Check":{"TTL":"1h"}}'
+    repeat "$api/agent/check/warn/service:app $api/agent/check/pass/service:app" -X PUT
+    call -X PUT -d '{"TTL":"1m"}' "$api/session/create"
+    session=$(sed -n 's/.*"ID":"\([^"]*\)".*/\1/p' "$work/response")
+    repeat "$api/session/renew/$session" -X PUT
+    repeat "$api/kv/aot/key $api/kv/aot/lock?acquire=$session $api/kv/aot/lock?release=$session" -X PUT -d value
+    repeat "$api/kv/aot/key $api/health/service/app?passing $api/health/state/any" --compressed
+    call -X PUT "$api/session/destroy/$session"
+
+    # A change wakes the first set of blocking queries. Before that, curl closes the second set after a second.
+    index=$(curl -sI -m 5 -X GET "$api/health/service/app" | sed -n 's/^X-Consul-Index: \([0-9]*\).*/\1/p')
+    repeat "$api/health/service/app?index=$index" --parallel --parallel-immediate --parallel-max 300 &
+    repeat "$api/health/service/app?index=$index" --parallel --parallel-immediate --parallel-max 300 -m 1
+    call -X PUT "$api/agent/check/warn/service:app"
+    wait $!
+
+    # Query the address of app.service.consul over TCP.
+    for _ in $repetitions; do
+        printf '\0\044\0\1\1\0\0\1\0\0\0\0\0\0\3app\7service\6consul\0\0\1\0\1'
+    done | call -m 2 "telnet://127.0.0.1:$(($1 + 1))"
+}
+
+# Together, these checks run often enough to be compiled.
+for number in $(seq 15); do
+    call -X PUT -d '{"Name":"checked'"$number"'","Checks":[{"TCP":"127.0.0.1:'$((http + 30))'","Interval":"1s"},
+        {"HTTP":"http://127.0.0.1:'$((http + 30))'/v1/status/leader","Interval":"1s"}]}' \
+        "http://127.0.0.1:$http/v1/agent/service/register"
+done
 
 self=$(curl -s -m 5 "http://127.0.0.1:$http/v1/agent/self" | sed -n 's/.*"NodeID":"\([^"]*\)".*/\1/p')
 lead "?id=$self"
 use $((http + 30))
 use "$http"
+exercise $((http + 30))
+repeat "https://127.0.0.1:$((http + 5))/v1/kv/aot/key" --insecure --http1.1 --no-sessionid -H 'Connection: close'
 (
     set_heap 256m -XX:TieredStopAtLevel=1 -Djdk.reflect.useNativeAccessorOnly=true "-XX:AOTCacheOutput=$work/lib/cli.aot"
-    export CONSUL_HTTP_ADDR="127.0.0.1:$http"
+    export CONSUL_HTTP_ADDR="127.0.0.1:$http" CONSUL_CACERT="$work/consul-agent-ca.pem"
     exec_java registry.cli.AotTrainingMain "$home/lib/registry-cli.jar" members 'members -format=json' info 'catalog nodes' 'catalog services' \
-        'kv put aot/command' 'kv get aot/command' 'operator raft list-peers' status 'why web'
+        'kv put aot/command' 'kv get aot/command' 'operator raft list-peers' status 'why web' \
+        "members -http-addr=https://127.0.0.1:$((http + 5))"
 ) >"$work/cli.log" 2>&1 || true
 lead ""
+exercise "$http"
 for port in "$http" $((http + 30)); do
     api=http://127.0.0.1:$port/v1
     call -X PUT -d two "$api/kv/aot/key"

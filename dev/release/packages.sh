@@ -15,10 +15,12 @@ export SOURCE_DATE_EPOCH
 
 rm -rf "$out"
 mkdir -p "$out"
-if [ "${AOT-}" != no ] && ! [ -e "$home/lib/agent.aot" ]; then
-    echo "the AOT caches are missing; see the error above. Try again, or set AOT=no to build packages without them" >&2
-    exit 1
-fi
+for cache in agent.aot cli.aot; do
+    if [ "${AOT-}" != no ] && ! [ -e "$home/lib/$cache" ]; then
+        echo "the AOT cache $cache is missing; see the error above. Try again, or set AOT=no to build packages without caches" >&2
+        exit 1
+    fi
+done
 
 # The Java runtime determines the oldest usable glibc. Temurin needs 2.17, and Debian 13's JDK needs 2.38.
 glibc=$(grep -rhoaE --include='*.so' --include=java 'GLIBC_2\.[0-9]+' "$home" | sort --version-sort | sed -n '$s/GLIBC_//p')

@@ -168,10 +168,11 @@ part_one() {
     on_host one 'test "$(stat -c "%a %U:%G" /etc/consul.d{/00-setup.hcl,} /var/lib/registry{,-snapshots} | tr "\n" ,)" = "640 root:registry,750 root:registry,700 registry:registry,700 registry:registry,"'
     within 90 one 'ls /var/lib/registry-snapshots/*.snap'
     on_host one 'test "$(ps -o user= -C registry)" = registry'
-    # Check that nearly all classes are loaded from the AOT cache.
+    # Check that the agent has mapped its AOT cache, and that a command loads nearly all classes from the other cache.
+    on_host one 'grep -q /lib/agent.aot "/proc/$(systemctl show -p MainPID --value registry)/maps"'
     on_host one 'REGISTRY_JAVA_OPTS=-Xlog:class+load:file=/tmp/classes registry members >/dev/null
         test "$(grep -c "shared objects file" /tmp/classes)" -gt 2000; test "$(grep -vc "shared objects file" /tmp/classes)" -lt 500'
-    on_host one 'size=$(dpkg-query -W -f "\${Installed-Size}" registry-agent); echo "$size KB" >&2; test "$size" -lt 220000'
+    on_host one 'size=$(dpkg-query -W -f "\${Installed-Size}" registry-agent); echo "$size KB" >&2; test "$size" -lt 240000'
     on_host one 'man() { zcat "/usr/share/man/man1/$1.1.gz"; }; man registry | grep -q "^.SH COMMANDS"
         . /usr/share/bash-completion/completions/registry; COMP_LINE="registry mem" COMP_POINT=12; _registry; test "${COMPREPLY[*]}" = members'
     on_host one 'grep -q "^#compdef registry" /usr/share/zsh/*/_registry; grep -q "^complete " /usr/share/fish/vendor_completions.d/registry.fish'

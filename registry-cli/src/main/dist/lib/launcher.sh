@@ -87,8 +87,10 @@ for_java() {
 
 # Selects the serial collector with a small heap of at most $1. The other arguments are JVM flags, without spaces. A small
 # process can afford to fork, which survives an update of Java; see HostEnvironment.startProcessesByForking.
+# AOTReplayTraining is off, because compiling the training run's hot methods takes longer than most commands run.
 set_heap() {
-    _registry_jvm_flags="-XX:+UseSerialGC -XX:MaxNewSize=24m -Xmx$1 -Djdk.lang.Process.launchMechanism=FORK"
+    _registry_jvm_flags="-XX:+UseSerialGC -XX:MaxNewSize=24m -Xmx$1 -Djdk.lang.Process.launchMechanism=FORK
+        -XX:-AOTReplayTraining"
     shift
     _registry_jvm_flags="$_registry_jvm_flags $*"
 }
@@ -132,7 +134,6 @@ exec_java() {
     # - The collector and the class path must match those of the AOT training run (dev/build/aot.sh).
     # - Compact object headers are off. They would save a tenth of the heap, but the class alignment that they require
     #   costs an extra 3 MB for 8,000 classes.
-    # - AOTReplayTraining is off, because compiling the training run's hot methods takes longer than most commands run.
     # - AOTAdapterCaching is off, because it stores machine code for the CPU that created the cache (JDK-8388703).
     # - ArchiveRelocationMode=0 maps the AOT cache at its preferred address, so that its pages stay clean and shared.
     # - UseBASE64Intrinsics is off, because C2's decoder overflows the heap before Java 25.0.5.1 (CVE-2026-114938).
@@ -143,7 +144,7 @@ exec_java() {
     [ $$ != 1 ] || _registry_run=run_as_child
     # shellcheck disable=SC2086 # The JVM options are lists.
     $_registry_run "$_registry_java" -Xms16m -XX:-UseBASE64Intrinsics \
-        -XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:-AOTReplayTraining -XX:-AOTAdapterCaching \
+        -XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:-AOTAdapterCaching \
         -XX:ArchiveRelocationMode=0 $_registry_jvm_flags \
         ${_registry_cache:+"-XX:AOTCache=$_registry_cache"} -Xlog:aot=off -Xlog:cds=off \
         --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow \

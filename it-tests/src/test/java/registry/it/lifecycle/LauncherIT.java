@@ -95,16 +95,52 @@ class LauncherIT {
     }
 
     @ParameterizedTest
-    @CsvSource({"agent, 256m, agent", "agent, 512g, agent", "members, 1g, cli"})
+    @CsvSource({
+        "agent, -XX:MaxRAM=256m, agent",
+        "agent, -XX:MaxRAM=512g, agent",
+        "agent, -Xmx6g, agent",
+        "agent, -XX:ActiveProcessorCount=1, agent",
+        "members, -XX:MaxRAM=1g, cli",
+        "members, -XX:ActiveProcessorCount=1, cli"
+    })
     @Tag("jvm")
     @RequiresPrograms("curl")
-    void aotCacheMatchesLauncherFlags(String command, String memory, String cache) throws Exception {
+    void aotCacheMatchesLauncherFlags(String command, String option, String cache) throws Exception {
         assertThat(HOME.resolve("lib/" + cache + ".aot")).exists();
         Map<String, String> variables =
-                Map.of("REGISTRY_JAVA_OPTS", "-XX:AOTMode=on -XX:+PrintFlagsFinal -XX:MaxRAM=" + memory + " -version");
+                Map.of("REGISTRY_JAVA_OPTS", "-XX:AOTMode=on -XX:+PrintFlagsFinal " + option + " -version");
         Result result = run(HOME, variables, command);
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.out()).containsPattern("AOTCache += .*" + cache + "\\.aot");
+    }
+
+    /** {@code System.exit} loads a logger, and opens every jar to find it. */
+    @Test
+    @Tag("jvm")
+    void successfulCommandExitsWithoutLoadingLogger() throws Exception {
+        Result result = run(HOME, Map.of("REGISTRY_JAVA_OPTS", "-Xlog:class+init:stderr"), "keygen");
+
+        assertThat(result.code()).isZero();
+        assertThat(result.out()).matches("\\S{44}\n");
+        assertThat(result.err()).contains("registry/cli/Main").doesNotContain("LoggerFinderLoader");
+    }
+
+    @Test
+    @Tag("jvm")
+    void successfulCommandExitsWhileAnotherThreadRuns() throws Exception {
+        Path program = Files.writeString(dir.resolve("Lingering.java"), """
+                void main() {
+                    ThreadGroup system = Thread.currentThread().getThreadGroup().getParent();
+                    Thread.ofPlatform().group(system).start(new Semaphore(0)::acquireUninterruptibly);
+                    registry.cli.Main.main(new String[] {"keygen"});
+                }
+                """);
+        Path java = Path.of(System.getProperty("java.home"), "bin/java");
+        Path jar = HOME.resolve("lib/registry-cli.jar");
+
+        Result result = start(Map.of(), List.of(java.toString(), "-cp", jar.toString(), program.toString()));
+
+        assertThat(result.code()).as(result.err()).isZero();
     }
 
     @ParameterizedTest

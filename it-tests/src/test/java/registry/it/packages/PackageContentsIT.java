@@ -79,6 +79,27 @@ final class PackageContentsIT {
                 .containsExactlyElementsOf(Stream.ofNullable(omitted).toList());
     }
 
+    @ParameterizedTest
+    @CsvSource({"agent.aot, cli.aot", "cli.aot, agent.aot"})
+    void buildFailsIfAotCacheIsMissing(String present, String missing, @TempDir Path work) throws IOException {
+        String script = """
+                cd "$1"
+                ln -s "$2/dev" "$2/pom.xml" .
+                mkdir -p home/lib
+                touch "home/lib/$3"
+                sh dev/release/packages.sh home
+                """;
+        String sources = Path.of("..").toRealPath().toString();
+
+        Launcher.Result result = Launcher.run(
+                List.of("sh", "-ec", script, "build", work.toString(), sources, present),
+                Map.of("AOT", "", "SOURCE_DATE_EPOCH", "1"),
+                "");
+
+        assertThat(result.exit()).isOne();
+        assertThat(result.all()).contains("the AOT cache " + missing + " is missing");
+    }
+
     @Test
     void packagesInstallNoAgentConfiguration() throws IOException {
         Path etc = directory.resolve("root/etc");
