@@ -114,10 +114,15 @@ record ConfigBinder(
                         : null);
     }
 
-    /** Returns whether a directory has registry's database or Consul's node ID, or cannot be searched for them. */
+    /**
+     * Returns whether a directory has registry's database or Consul's gossip state, or cannot be searched for them.
+     * Consul's development agent writes only a node ID.
+     */
     private static boolean mayBelongToAgent(Path dataDir) {
-        return Files.isDirectory(dataDir)
-                && !(Files.notExists(dataDir.resolve("db")) && Files.notExists(dataDir.resolve("node-id")));
+        if (Files.exists(dataDir) && !Files.isDirectory(dataDir)) {
+            return false;
+        }
+        return !Files.notExists(dataDir.resolve("db")) || !Files.notExists(dataDir.resolve("serf"));
     }
 
     private Settings withoutJoinAddresses() {

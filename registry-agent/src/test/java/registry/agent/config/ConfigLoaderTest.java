@@ -103,7 +103,7 @@ class ConfigLoaderTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"db, true", "node-id, true", "agent.pid, false"})
+    @CsvSource({"db, true", "serf, true", "node-id, false", "agent.pid, false"})
     void devModeIgnoresJoinAddressesOnlyWithDataDirectoryOfRealAgent(String file, boolean isReal, @TempDir Path dataDir)
             throws Exception {
         Files.createFile(dataDir.resolve(file));
@@ -113,6 +113,15 @@ class ConfigLoaderTest {
         assertThat(sources.dev().config().gossip().joinsOthers()).isEqualTo(!isReal);
         assertThat(sources.warnings().stream().anyMatch(warning -> warning.startsWith("retry_join is ignored")))
                 .isEqualTo(isReal);
+    }
+
+    /** A loop of symbolic links stands in for a missing permission, which would not stop root. */
+    @Test
+    void devModeIgnoresJoinAddressesIfParentOfDataDirectoryCannotBeSearched(@TempDir Path directory) throws Exception {
+        Path parent = Files.createSymbolicLink(directory.resolve("loop"), Path.of("loop"));
+        sources.file("site.hcl", "retry_join = [\"10.0.0.1\"]\ndata_dir = \"%s/data\"".formatted(parent));
+
+        assertThat(sources.dev().config().gossip().joinsOthers()).isFalse();
     }
 
     // The following tests cover how configuration files and flags are read and merged.
