@@ -614,7 +614,8 @@
         <registry.excludedGroups/>
       </properties>
       <build>
-        <directory>${project.basedir}/target/unit</directory>
+        <!-- ArchUnit recognizes test classes by the path target/test-classes. -->
+        <directory>${project.basedir}/target/unit/target</directory>
         <pluginManagement>
           <plugins>
             <plugin>
