@@ -221,7 +221,7 @@ final class HarmlessCommandsIT {
 
     /** Starts an agent, asserts that it is empty, changes its data, and stops it. */
     private static void runTemporaryAgent(String command) throws Exception {
-        // A test cluster with one server needs consecutive ports: the control API's, and then those of the server.
+        // A test cluster with one server needs consecutive ports: the control API's, and then the server's.
         List<Integer> ports;
         do {
             ports = Ports.free(5);

@@ -20,8 +20,8 @@ import registry.common.tls.TlsFiles;
 import registry.rpc.ServerRequest;
 
 /**
- * Tests which requests get a response after the client has half-closed its connection. The agent cannot tell a
- * half-close from a close, so these tests also show what a close costs.
+ * Tests which requests get a response after the client has half-closed its connection. The agent cannot distinguish a
+ * half-close from a close, so these tests also cover the cost of a close.
  */
 class HalfCloseTest {
     private static final String BLOCKING_QUERY = "/v1/catalog/nodes?index=7";

@@ -18,7 +18,7 @@ class TemporaryDirectoriesTest {
         assertCreatedIn(tmpdir, Path.of("").toAbsolutePath().relativize(tmpdir).toString());
     }
 
-    /** Not even root can create a directory in {@code /sys}. */
+    /** Includes {@code /sys}, in which even root cannot create a directory. */
     @ParameterizedTest
     @ValueSource(strings = {"", "/missing/directory", "missing", "/etc/passwd", "/sys", "\0"})
     void fallsBackIfTmpdirIsUnusable(String tmpdir) throws IOException {

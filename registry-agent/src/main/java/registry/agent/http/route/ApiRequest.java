@@ -80,7 +80,7 @@ public record ApiRequest(
         return isBlockingQuery() || (method.equals("GET") && query.has("filter"));
     }
 
-    /** Returns whether the request is a read that asks to wait for a change. See also {@link Route#blocks}. */
+    /** Returns whether the request is a read with an index or a hash to wait on. See also {@link Route#blocks}. */
     public boolean isBlockingQuery() {
         return method.equals("GET") && (hasIndex() || hasHash());
     }
