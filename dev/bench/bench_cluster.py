@@ -335,10 +335,10 @@ class Cluster(AgentGroup):
 
         with contextlib.ExitStack() as on_failure:
             on_failure.push(self)
-            wait_for('all servers to become voters', lambda: count_voters() == len(self.servers))
             for agent in self.agents:
-                wait_for(f'{agent.name} to join', lambda: agent.get(f'/v1/health/node/{agent.name}'))
+                self.wait_until_passing(agent)
                 wait_for(f'{agent.name} to accept writes', lambda: agent.put('/v1/kv/ready'))
+            wait_for('all servers to become voters', lambda: count_voters() == len(self.servers))
             on_failure.pop_all()
         return self
 
