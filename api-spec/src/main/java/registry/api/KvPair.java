@@ -103,8 +103,8 @@ public record KvPair(
         }
 
         /**
-         * Fills {@code encoded}. The loop avoids {@code ByteBuffer}, whose methods C2 does not inline after they were
-         * compiled early from the AOT cache. See docs/internals/performance.md.
+         * Fills {@code encoded}. The loop avoids {@code ByteBuffer}, whose methods C2 may not inline after they were
+         * compiled early from the AOT cache. See docs/internals/performance.md#early-compilation.
          */
         private static void encodeSlice(byte[] value, int from, byte[] encoded) {
             for (int in = from, out = 0; out < encoded.length; in += 3, out += 4) {
