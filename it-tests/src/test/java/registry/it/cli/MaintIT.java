@@ -387,7 +387,9 @@ final class MaintIT {
             requests.add(request);
             hook.before(request);
         });
-        var line = new ArrayList<>(List.of(Launcher.registry().toString(), "maint", "-http-addr=unix://" + socket));
+        // A build in the background or under nohup ignores these signals, and the command would inherit that.
+        var line = new ArrayList<>(List.of("env", "--default-signal=HUP,INT"));
+        line.addAll(List.of(Launcher.registry().toString(), "maint", "-http-addr=unix://" + socket));
         line.addAll(List.of(flags.split(" ")));
         var builder = new ProcessBuilder(line).redirectErrorStream(true).redirectOutput(output.toFile());
         Launcher.removeConsulVariables(builder);
