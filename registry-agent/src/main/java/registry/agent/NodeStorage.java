@@ -1,12 +1,14 @@
 package registry.agent;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.WRITE;
 
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -96,20 +98,30 @@ final class NodeStorage {
 
     /**
      * Writes the PID file. The lock of the data directory keeps a second agent from changing it. An agent with
-     * {@code -dev} does not take that lock, so the file has a lock of its own.
+     * {@code -dev} does not take that lock, so each agent also holds a shared lock on the file, and a development agent
+     * leaves a locked file alone.
      */
     private void writePidFile(@Nullable Path file, Closer closer) throws IOException {
         if (file == null) {
             return;
         }
-        FileChannel channel =
-                closer.register(FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE));
-        if (channel.tryLock() == null && config.node().devMode()) {
-            log.warn("not writing pid_file, because it belongs to a running agent: path={}", file);
-            return;
+        FileChannel channel = closer.register(FileChannel.open(file, CREATE, READ, WRITE));
+        try (FileLock exclusive = channel.tryLock()) {
+            if (exclusive == null && config.node().devMode()) {
+                log.warn("not writing pid_file, because it belongs to a running agent: path={}", file);
+                return;
+            }
         }
-        channel.truncate(0).write(US_ASCII.encode(ProcessHandle.current().pid() + "\n"));
-        closer.register(() -> Files.deleteIfExists(file));
+        String pid = ProcessHandle.current().pid() + "\n";
+        Files.writeString(file, pid);
+        // The write comes first, because closing any descriptor of a file releases the process's locks on it.
+        channel.tryLock(0, Long.MAX_VALUE, /* shared= */ true);
+        closer.register(() -> {
+            // A real agent that started later may have replaced the process ID.
+            if (Files.isRegularFile(file) && Files.readString(file).equals(pid)) {
+                Files.delete(file);
+            }
+        });
     }
 
     private record Database(

@@ -34,8 +34,7 @@ final class PidFileIT {
             assertThat(first.cli("members", "-http-addr=unix://" + socket).exit())
                     .isZero();
 
-            first.signal("TERM");
-            first.awaitExit(WAIT_TIMEOUT);
+            stop(first);
             assertThat(pidFile).doesNotExist();
 
             Files.delete(first.dataDir().resolve("db/CURRENT"));
@@ -43,6 +42,34 @@ final class PidFileIT {
             assertLockedOut(second, first);
             assertThat(pidFile).hasContent(Long.toString(first.pid()));
         }
+    }
+
+    @Test
+    void developmentAgentLeavesFileOfRealAgentWhicheverStartsFirst() throws Exception {
+        Path pidFile = directory.resolve("agent.pid");
+        try (AgentProcess development = AgentProcess.agent()
+                        .arguments("-dev")
+                        .with("pid_file", pidFile.toString())
+                        .start();
+                AgentProcess real = AgentProcess.agent()
+                        .with("pid_file", pidFile.toString())
+                        .start()) {
+            stop(development);
+            assertThat(pidFile).hasContent(Long.toString(real.pid()));
+
+            development.restart();
+            assertThat(pidFile).hasContent(Long.toString(real.pid()));
+            stop(development);
+            assertThat(pidFile).hasContent(Long.toString(real.pid()));
+
+            stop(real);
+            assertThat(pidFile).doesNotExist();
+        }
+    }
+
+    private static void stop(AgentProcess agent) {
+        agent.signal("TERM");
+        agent.awaitExit(WAIT_TIMEOUT);
     }
 
     private static void startUntil(AgentProcess agent, String message) {
