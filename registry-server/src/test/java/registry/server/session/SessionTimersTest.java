@@ -113,6 +113,29 @@ class SessionTimersTest {
     }
 
     @Test
+    void restoreDoesNotRevokeDecisionToExpire() {
+        byte[] snapshot = snapshotWithPastDeadline();
+        servers.clock.advance(GRACE);
+        servers.afterDecision = () -> {
+            servers.restore(snapshot);
+            assertThat(first.renew(id)).isFalse();
+        };
+
+        first.runTask();
+
+        assertThat(servers.sessions()).isEmpty();
+    }
+
+    @Test
+    void movingSessionToNewNodeNameRestartsTtlOnce() {
+        servers.clock.advance(GRACE.minusSeconds(1));
+
+        servers.registerNode("X");
+
+        assertExpiresAfter(GRACE);
+    }
+
+    @Test
     void newLeaderRestartsTtlOfSessionWhoseStoredDeadlineHasPassed() {
         snapshotWithPastDeadline();
 

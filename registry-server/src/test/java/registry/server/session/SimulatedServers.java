@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -72,9 +73,14 @@ final class SimulatedServers {
 
     SimulatedServers() {
         elect(leader, /* commitsPending= */ true);
-        byte[] node = "{\"Node\":\"x\",\"Address\":\"a\"}".getBytes(UTF_8);
-        leader.propose(new CatalogOp.Register(Json.read(node, CatalogRegistration.class), false));
+        registerNode("x");
         leader.runTask();
+    }
+
+    /** Registers the only node, or changes the capitalization of its name. */
+    void registerNode(String name) {
+        byte[] node = Json.write(Map.of("Node", name, "Address", "a"));
+        leader.propose(new CatalogOp.Register(Json.read(node, CatalogRegistration.class), false));
     }
 
     /** Makes proposals time out. They stay in the leader's log. */
