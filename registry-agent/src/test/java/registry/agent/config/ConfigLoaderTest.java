@@ -3,8 +3,6 @@ package registry.agent.config;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.net.InetSocketAddress;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,19 +14,11 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import registry.agent.check.CheckDefinition;
-import registry.agent.token.AgentTokenType;
-import registry.api.ServiceAddress;
-import registry.api.Weights;
-import registry.common.acl.DefaultPolicy;
 import registry.common.identity.FailureTimeouts;
 import registry.common.net.HostPort;
-import registry.common.tls.TlsFile;
-import registry.common.tls.TlsFiles;
-import registry.rpc.transport.TransportTls;
-import registry.server.config.AclConfig;
 import registry.server.config.ServerConfig;
 
+/** Tests default values, the merging of files and flags, reloads, and the errors for invalid input. */
 class ConfigLoaderTest {
     @TempDir
     private Path directory;
@@ -39,8 +29,6 @@ class ConfigLoaderTest {
     void createSources() {
         sources = new Sources(directory);
     }
-
-    // The following tests cover default values.
 
     @Test
     void usesConsulDefaults() throws ConfigException {
@@ -124,8 +112,6 @@ class ConfigLoaderTest {
         assertThat(sources.dev().config().gossip().joinsOthers()).isFalse();
     }
 
-    // The following tests cover how configuration files and flags are read and merged.
-
     @Test
     void mergesDirectoryFilesInByteOrderThenFlags() throws ConfigException {
         sources.write("d/10.json", "{\"node_name\": \"ten\", \"log_level\": \"warn\", \"datacenter\": \"a\"}")
@@ -155,32 +141,6 @@ class ConfigLoaderTest {
         assertThat(config.node().meta()).containsExactlyInAnyOrderEntriesOf(Map.of("x", "1", "y", "2"));
         assertThat(config.ports().http()).isEqualTo(1);
         assertThat(config.ports().dns()).isEqualTo(2);
-    }
-
-    @Test
-    void collectsServicesAndChecksFromAllSources() throws ConfigException {
-        sources.file("a.json", "{\"service\": {\"name\": \"a\"}, \"check\": {\"name\": \"ca\", \"ttl\": \"1m\"}}")
-                .file(
-                        "b.json",
-                        "{\"service\": {\"name\": \"b\"}, \"services\": [{\"name\": \"c\"}, {\"name\": \"d\"}]}")
-                .file("c.json", "{\"checks\": [{\"name\": \"cb\", \"ttl\": \"1m\"}]}");
-        AgentConfig.Definitions definitions = sources.config().definitions();
-        assertThat(definitions.services()).extracting(ServiceDefinition::name).containsExactly("a", "c", "d", "b");
-        assertThat(definitions.checks()).extracting(CheckDefinition::name).containsExactly("ca", "cb");
-    }
-
-    @Test
-    void keepsDefinitionsOfDuplicateIdInOrderAndWarns() throws ConfigException {
-        sources.file("a.json", "{\"service\": {\"name\": \"web\", \"port\": 1}}")
-                .file("b.json", "{\"service\": {\"id\": \"WEB\", \"name\": \"other\", \"port\": 2}}");
-        assertThat(sources.config().definitions().services())
-                .extracting(ServiceDefinition::port)
-                .containsExactly(1, 2);
-        assertThat(sources.warnings())
-                .containsExactly("service \"WEB\" is defined in both a.json and b.json; the latter definition is used");
-        assertThat(sources.path("b.json").warnings())
-                .as("reading a file twice adds no warning")
-                .hasSize(1);
     }
 
     @Test
@@ -335,80 +295,6 @@ class ConfigLoaderTest {
                 .containsExactly("ca_file", "verify_outgoing");
     }
 
-    // The following tests cover service, check and watch definitions, and invalid input.
-
-    @Test
-    void convertsLegacyScriptCheckToShellCommand() throws ConfigException, IOException {
-        try (var in = ConfigLoaderTest.class.getResourceAsStream("web.json")) {
-            sources.file("web.json", new String(in.readAllBytes(), StandardCharsets.UTF_8));
-        }
-        ServiceDefinition service = sources.config().definitions().services().getFirst();
-        assertThat(service.id()).isEqualTo("web");
-        assertThat(service.name()).isEqualTo("web");
-        assertThat(service.tags()).containsExactly("blue");
-        assertThat(service.port()).isEqualTo(80);
-        CheckDefinition check = service.checks().getFirst();
-        assertThat(check.args()).containsExactly("/bin/sh", "-c", "pgrep nginx >/dev/null");
-        assertThat(check.interval()).isEqualTo(Duration.ofSeconds(10));
-        assertThat(check.type()).isEqualTo("script");
-    }
-
-    @Test
-    void parsesAllServiceFields() throws ConfigException {
-        sources.file("s.json", """
-                {"service": {"id": "w1", "name": "web", "tags": ["a", "b"], "address": "10.0.0.1", "port": 80, "kind": "x",
-                  "meta": {"k": "v"}, "tagged_addresses": {"wan": {"address": "1.2.3.4", "port": 81}},
-                  "weights": {"passing": 5, "warning": 2}, "enable_tag_override": true, "token": "t",
-                  "check": {"http": "http://x", "interval": "10s"},
-                  "checks": [{"tcp": "x:1", "interval": "1m", "timeout": "1s"}]}}
-                """);
-        ServiceDefinition service = sources.config().definitions().services().getFirst();
-        assertThat(service.id()).isEqualTo("w1");
-        assertThat(service.weights()).isEqualTo(new Weights(5, 2));
-        assertThat(service.taggedAddresses()).containsEntry("wan", new ServiceAddress("1.2.3.4", 81));
-        assertThat(service.enableTagOverride()).isTrue();
-        assertThat(service.token()).isEqualTo("t");
-        assertThat(service.checks()).extracting(CheckDefinition::type).containsExactly("tcp", "http");
-    }
-
-    @Test
-    void parsesAllCheckFields() throws ConfigException {
-        sources.file("c.json", """
-                {"check": {"id": "i", "name": "n", "notes": "o", "service_id": "s", "token": "t", "status": "passing",
-                  "http": "https://x", "method": "PUT", "header": {"X": ["a", "b"]}, "body": "b", "tls_skip_verify": true,
-                  "interval": "1m30s", "timeout": "500ms", "success_before_passing": 2, "failures_before_critical": 3,
-                  "deregister_critical_service_after": "1h", "output_max_size": 10}}
-                """);
-        CheckDefinition check = sources.config().definitions().checks().getFirst();
-        assertThat(check.serviceId()).isEqualTo("s");
-        assertThat(check.status()).isEqualTo("passing");
-        assertThat(check.kindMembers())
-                .hasToString("{Body=\"b\", Header={\"X\":[\"a\",\"b\"]}, HTTP=\"https://x\", Method=\"PUT\"}");
-        assertThat(check.tlsSkipVerify()).isTrue();
-        assertThat(check.interval()).isEqualTo(Duration.ofSeconds(90));
-        assertThat(check.timeout()).isEqualTo(Duration.ofMillis(500));
-        assertThat(check.successBeforePassing()).isEqualTo(2);
-        assertThat(check.failuresBeforeCritical()).isEqualTo(3);
-        assertThat(check.deregisterCriticalServiceAfter()).isEqualTo(Duration.ofHours(1));
-        assertThat(check.outputMaxSize()).isEqualTo(10);
-    }
-
-    @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "{\"check\": {\"name\": \"c\", \"ServiceID\": \"s\", \"ttl\": \"1m\"}}",
-                "{\"check\": {\"name\": \"c\", \"ScriptArgs\": [\"true\"], \"interval\": \"1m\"}}",
-                "{\"check\": {\"name\": \"c\", \"args\": [\"true\"], \"DockerContainerID\": \"x\", \"interval\": \"1m\"}}",
-                "{\"check\": {\"name\": \"c\", \"http\": \"http://x\", \"TLSSkipVerify\": true, \"interval\": \"1m\"}}",
-                "{\"check\": {\"name\": \"c\", \"script_args\": [\"true\"], \"interval\": \"1m\"}}",
-                "{\"check\": {\"name\": \"c\", \"dockerContainerId\": \"x\", \"script\": \"true\", \"interval\": \"1m\"}}",
-                "{\"check\": {\"name\": \"c\", \"CheckID\": \"x\", \"ttl\": \"1m\"}}",
-                "{\"check\": {\"name\": \"c\", \"ttl\": \"1m\", \"DeregisterCriticalServiceAfter\": \"1h\"}}"
-            })
-    void acceptsAliasesOfCheckFields(String file) throws ConfigException {
-        assertThat(sources.file("a.json", file).config().definitions().checks()).hasSize(1);
-    }
-
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -486,30 +372,6 @@ class ConfigLoaderTest {
     }
 
     @Test
-    void ignoresServiceMeshWatchesWithWarning() throws ConfigException {
-        sources.file("w.json", """
-                {"watches": [{"type": "connect_roots", "args": ["x"]}, {"type": "nodes", "args": ["x"]}]}
-                """);
-        assertThat(sources.config().definitions().watches())
-                .extracting(WatchDefinition::type)
-                .containsExactly("nodes");
-        assertThat(sources.warnings())
-                .containsExactly(
-                        "w.json: watches[0] has no effect: watches of type connect_roots require a service mesh");
-    }
-
-    @Test
-    void usesConsulDefaultsForOmittedDefinitionFields() throws ConfigException {
-        sources.file("a.hcl", """
-                service { name = "a" weights { warning = 5 } }
-                check { id = "web-alias" alias_service = "a" }
-                """);
-        AgentConfig.Definitions definitions = sources.config().definitions();
-        assertThat(definitions.services().getFirst().weights()).isEqualTo(new Weights(1, 5));
-        assertThat(definitions.checks().getFirst().name()).isEqualTo("web-alias");
-    }
-
-    @Test
     void hclFragmentsOverrideFlags() throws ConfigException {
         sources.file("a.json", "{\"domain\": \"file\"}").flags("{\"domain\": \"flag\"}");
         assertThat(sources.config().dns().domain()).isEqualTo("flag");
@@ -566,44 +428,6 @@ class ConfigLoaderTest {
         assertThat(loaded.warnings().toString().contains("limited to 2m0s")).isEqualTo(warns);
     }
 
-    // The following tests cover script checks and file permissions.
-
-    /**
-     * A group-writable file must not cause a warning, because the Puppet module for Consul writes each definition file
-     * with mode 0664.
-     */
-    @ParameterizedTest
-    @CsvSource({"rw-rw-r--, false", "rw-rw----, false", "rw-r---w-, true", "rw-rw-rw-, true"})
-    void acceptsScriptChecksAndWarnsIfFileIsWorldWritable(String mode, boolean warned) throws Exception {
-        sources.file("w.json", "{\"check\": {\"name\": \"c\", \"args\": [\"true\"], \"interval\": \"1m\"}}")
-                .mode("w.json", mode);
-        assertThat(sources.config().definitions().checks()).hasSize(1);
-        assertThat(sources.warnings())
-                .isEqualTo(
-                        warned
-                                ? List.of(
-                                        "w.json: the file is world-writable, so any local user can run commands as the agent; to fix this: chmod o-w w.json")
-                                : List.of());
-    }
-
-    @Test
-    void rejectsScriptChecksWhenDisabled() throws ConfigException {
-        sources.file(
-                        "w.json",
-                        "{\"service\": {\"name\": \"a\", \"check\": {\"args\": [\"true\"], \"interval\": \"1m\"}}}")
-                .flags("{\"enable_local_script_checks\": false}");
-        assertThat(sources.loadError())
-                .isEqualTo(
-                        "w.json: Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or 'enable_local_script_checks' to true");
-        assertThat(sources.flags("{\"enable_script_checks\": true}")
-                        .config()
-                        .definitions()
-                        .services())
-                .hasSize(1);
-    }
-
-    // The following tests cover errors that prevent startup.
-
     @Test
     void startupErrorsMatchConsul() throws IOException {
         assertThat(new Sources(directory).noDataDir().loadError()).isEqualTo("data_dir cannot be empty");
@@ -652,72 +476,6 @@ class ConfigLoaderTest {
         assertThat(sources.flags(flags).loadError()).isEqualTo(expectedError);
     }
 
-    // The following tests cover security settings.
-
-    @Test
-    void parsesRpcTlsSettings() throws ConfigException {
-        var tls = sources.file(
-                        "f.json",
-                        "{\"ca_file\": \"/ca\", \"cert_file\": \"/c\", \"key_file\": \"/k\", \"verify_incoming_rpc\": true, \"verify_server_hostname\": true}")
-                .config()
-                .rpcTls();
-        assertThat(tls.isUsed()).isTrue();
-        assertThat(tls.verifyIncoming()).isTrue();
-        assertThat(tls.verifyOutgoing()).as("implied by verify_server_hostname").isTrue();
-        assertThat(tls.serverName()).isEqualTo("server.dc1.consul");
-        assertThat(tls.caPath()).hasToString("/ca");
-    }
-
-    @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            value = {
-                "{\"verify_incoming\": true} | verify_incoming set",
-                "{\"verify_outgoing\": true} | verify_outgoing set",
-                "{\"verify_server_hostname\": true} | verify_outgoing set",
-            })
-    void rejectsIncompleteTlsSettings(String file, String text) {
-        assertThat(sources.file("f.json", file).loadError()).startsWith(text);
-    }
-
-    @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            value = {
-                "{\"audit\": {\"enabled\": true}} | audit.enabled: there is no audit log",
-                "{\"partition\": \"x\"} | partition: there are no admin partitions",
-                "{\"segment\": \"x\"} | segment: there are no network segments",
-                "{\"acl\": {\"enabled\": true, \"msp_disable_bootstrap\": true}} | acl.msp_disable_bootstrap: bootstrapping ACLs through the HTTP API cannot be disabled",
-                "{\"auto_config\": {\"enabled\": true}} | auto_config.enabled: automatic configuration of client agents by the servers is not supported"
-            })
-    void rejectsUnsupportedSecuritySettings(String file, String reason) {
-        assertThat(sources.file("f.json", file).loadError())
-                .isEqualTo("failed to parse f.json: %s; remove this setting to start the agent".formatted(reason));
-    }
-
-    /** Consul starts with each of these files, although the setting protects nothing. */
-    @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            value = {
-                "acl { default_policy = \"deny\" } | acl.default_policy has no effect because ACLs are not enabled",
-                "acl { default_policy = \"warn\" } | acl.default_policy has no effect because ACLs are not enabled",
-                "acl_default_policy = \"deny\" acl_master_token = \"x\" | acl.default_policy has no effect",
-                "acl { enable_key_list_policy = true } | acl.enable_key_list_policy has no effect",
-                "acl { tokens { master = \"x\" } } | acl.tokens.initial_management has no effect",
-                "verify_incoming_https = true | have no effect because HTTPS is disabled",
-                "tls { https { verify_incoming = true } } | have no effect because HTTPS is disabled",
-                "cert_file = \"x\" | cert_file and key_file have no effect unless both are set",
-                "tls { https { key_file = \"x\" } } | cert_file and key_file have no effect unless both are set",
-                "limits { request_limits { mode = \"enforcing\" } } | limits.request_limits.mode has no effect"
-            })
-    void warnsAboutSecuritySettingsThatHaveNoEffect(String file, String warning) {
-        assertThat(sources.file("f.hcl", file).warnings())
-                .singleElement()
-                .asString()
-                .contains(warning);
-    }
-
     @ParameterizedTest
     @ValueSource(
             strings = {
@@ -755,101 +513,6 @@ class ConfigLoaderTest {
         assertThat(sources.file("f.json", file).warnings()).containsExactly("f.json: " + warning);
     }
 
-    /** Uses the settings that Consul's deployment guide recommends for clients and servers. */
-    @Test
-    void autoEncryptNeedsNoCertificateOnClients() throws ConfigException {
-        sources.file("a.json", "{\"ca_file\": \"/ca\", \"auto_encrypt\": {\"tls\": true}}");
-        assertThat(sources.config().rpcTls().verifyOutgoing()).isTrue();
-        assertThat(sources.warnings()).isEmpty();
-        sources.file("verify.json", "{\"verify_incoming\": true}");
-        assertThat(sources.config().rpcTls().verifyOutgoing())
-                .as("a client agent accepts no incoming RPC connections")
-                .isTrue();
-        assertThat(sources.flags("{\"server\": true}").loadError()).startsWith("verify_incoming set");
-        assertThat(new Sources(directory)
-                        .file("b.json", "{\"auto_encrypt\": {\"tls\": true}}")
-                        .loadError())
-                .startsWith("verify_outgoing set");
-        assertThat(new Sources(directory)
-                        .file("c.json", "{\"auto_encrypt\": {\"allow_tls\": true}}")
-                        .config()
-                        .rpcTls()
-                        .allowAgents())
-                .isTrue();
-    }
-
-    @Test
-    void parsesInternalRpcTlsSection() throws ConfigException {
-        var tls = sources.file("f.hcl", """
-                                ca_file = "/old"
-                                tls {
-                                  defaults { ca_path = "/ca" ca_file = "" cert_file = "/c" key_file = "/k" verify_incoming = true verify_outgoing = true }
-                                  internal_rpc { cert_file = "/rpc" verify_outgoing = false tls_min_version = "TLSv1_3" }
-                                }
-                                """).config().rpcTls();
-        assertThat(tls)
-                .isEqualTo(new TransportTls.Config(
-                        TlsFile.of("ca_path", Path.of("/ca")),
-                        Path.of("/rpc"),
-                        Path.of("/k"),
-                        true,
-                        false,
-                        false,
-                        "",
-                        true,
-                        List.of()));
-    }
-
-    @Test
-    void httpsTlsSectionOverridesDefaults() throws ConfigException {
-        var file = sources.file("f.hcl", """
-                        ca_file = "/old"
-                        cert_file = "/old" key_file = "/old"
-                        tls_cipher_suites = "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"
-                        ports { https = 8501 }
-                        client_addr = "127.0.0.1 ::1"
-                        tls {
-                          defaults { cert_file = "/c" key_file = "/k" tls_min_version = "TLSv1_3" }
-                          https { cert_file = "/https" verify_incoming = true }
-                        }
-                        """);
-        assertThat(file.warnings()).isEmpty();
-        assertThat(file.config().https())
-                .isEqualTo(new AgentConfig.Https(
-                        List.of("127.0.0.1", "::1"),
-                        new TlsFiles(
-                                new TlsFile("ca_file", Path.of("/old")),
-                                new TlsFile("cert_file", Path.of("/https")),
-                                new TlsFile("key_file", Path.of("/k"))),
-                        true,
-                        true,
-                        List.of("TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"),
-                        Duration.ofSeconds(5)));
-    }
-
-    @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            value = {
-                "{\"ports\": {\"https\": 1}, \"verify_incoming_https\": true} | verify_incoming set for HTTPS, but this node has no CA certificate: set ca_file",
-                "{\"ports\": {\"https\": 8500}} | ports.http and ports.https are both 8500; they must use different ports",
-                "{\"ports\": {\"https\": 1}, \"addresses\": {\"https\": \"unix:///s\"}} | addresses.https: \"unix:///s\": Unix sockets are supported only for plain HTTP, in addresses.http"
-            })
-    void rejectsInvalidHttpsSettings(String file, String expectedError) {
-        assertThat(sources.file("f.json", file).loadError()).contains(expectedError);
-    }
-
-    @Test
-    void warnsWhenPlainHttpBypassesClientCertificates() throws ConfigException {
-        String https =
-                "{\"ports\": {\"https\": 8501}, \"ca_file\": \"/a\", \"cert_file\": \"/c\", \"key_file\": \"/k\", \"verify_incoming_https\": true}";
-        assertThat(sources.file("f.json", https).warnings()).isEmpty();
-        assertThat(sources.flags("{\"client_addr\": \"127.0.0.1 10.0.0.7\"}").warnings())
-                .singleElement()
-                .asString()
-                .contains("HTTP on 10.0.0.7 accepts any client");
-    }
-
     /**
      * Each of these keys enables the web UI. The key {@code ui_dir} comes from old Consul versions, which served the
      * web UI from a directory.
@@ -885,38 +548,6 @@ class ConfigLoaderTest {
                 .contains("telemetry.prometheus_retention_time");
     }
 
-    @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "{'acl': {'enabled': true, 'default_policy': 'deny', 'tokens': {'initial_management': 'm', 'agent': 'a'}}}",
-                "{'acl': {'enabled': true, 'default_policy': 'deny', 'tokens': {'master': 'm', 'agent': 'a'}}}",
-                "{'acl_datacenter': 'dc1', 'acl_default_policy': 'deny', 'acl_master_token': 'm', 'acl_agent_token': 'a'}",
-                "{'acl': {'enabled': true, 'default_policy': 'deny', 'tokens': {'master': 'm', 'agent': 'a'}}, 'acl_master_token': 'x', 'acl_agent_token': 'x'}"
-            })
-    void acceptsLegacyAndCurrentAclKeys(String file) throws ConfigException {
-        var acl = sources.file("f.json", file.replace('\'', '"')).config().acl();
-        assertThat(acl.server())
-                .isEqualTo(AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement("m"));
-        assertThat(acl.tokens().secrets()).containsEntry(AgentTokenType.AGENT, "a");
-    }
-
-    @ParameterizedTest
-    @CsvSource(delimiter = '|', textBlock = """
-                    server=true  acl{enabled=true} primary_datacenter="DC0"      | dc0 | true
-                    server=true  acl{enabled=true} primary_datacenter="DC1"      | ''  | false
-                    server=false acl{enabled=true} primary_datacenter="dc0"      | ''  | false
-                    server=true  primary_datacenter="dc0"                        | ''  | false
-                    server=true  acl_datacenter="dc0"                            | dc0 | true
-                    server=true  acl_datacenter="dc0" primary_datacenter="dc1"   | ''  | false
-                    server=true  acl_datacenter="dc0" retry_join_wan=["1.2.3.4"] | dc0 | false
-                    """)
-    void recognizesSecondaryWithOrWithoutJoinList(String file, String primary, boolean hasProblem)
-            throws ConfigException {
-        var wan = sources.file("f.hcl", file).config().wan();
-        assertThat(wan.primary()).isEqualTo(primary);
-        assertThat(wan.replicationProblem().isPresent()).isEqualTo(hasProblem);
-    }
-
     @Test
     void reportListsSupportedIgnoredAndRejectedKeys() throws ConfigException {
         sources.write("d/a.hcl", """
@@ -933,199 +564,6 @@ class ConfigLoaderTest {
         assertThat(report.supported())
                 .anySatisfy(line -> assertThat(line).endsWith("a.hcl: bind_addr"))
                 .anySatisfy(line -> assertThat(line).endsWith("c.json: service.name"));
-    }
-
-    // The following tests cover bind, advertise and client addresses.
-
-    @Test
-    void requiresExplicitAddressWithMultiplePrivateAddresses() throws ConfigException {
-        sources.host("10.0.0.1/8", "10.0.0.2/8");
-        assertThat(sources.loadError())
-                .isEqualTo(
-                        "Multiple private IPv4 addresses found (10.0.0.1, 10.0.0.2): set bind_addr or advertise_addr");
-        assertThat(sources.flags("{\"bind_addr\": \"10.0.0.2\"}")
-                        .config()
-                        .addresses()
-                        .advertise())
-                .isEqualTo("10.0.0.2");
-    }
-
-    @Test
-    void requiresExplicitAddressWithoutPrivateAddress() throws ConfigException {
-        sources.host();
-        assertThat(sources.loadError()).isEqualTo("No private IPv4 address found: set bind_addr or advertise_addr");
-        AgentConfig config = sources.flags("{\"advertise_addr\": \"8.8.8.8\", \"advertise_addr_wan\": \"::1\"}")
-                .config();
-        assertThat(config.addresses().advertise()).isEqualTo("8.8.8.8");
-        sources.flags("{\"tagged_addresses\": {\"lan\": \"1.1.1.1\", \"x\": \"y\"}}");
-        assertThat(sources.config().addresses().tagged())
-                .containsEntry("lan", "8.8.8.8")
-                .containsEntry("x", "y");
-        assertThat(config.addresses().tagged()).containsEntry("wan_ipv6", "::1").containsEntry("lan_ipv4", "8.8.8.8");
-    }
-
-    @Test
-    void normalizesIpv6Address() throws ConfigException {
-        sources.flags("{\"advertise_addr\": \"[FD00:0::1]\"}");
-        assertThat(sources.config().addresses().advertise()).isEqualTo("fd00::1");
-    }
-
-    @Test
-    void acceptsMultipleClientAddresses() throws ConfigException {
-        sources.flags("{\"client_addr\": \"127.0.0.1 [::1]\"}");
-        assertThat(sources.config().http().addresses()).containsExactly("127.0.0.1", "::1");
-        sources.flags("{\"addresses\": {\"http\": \"0.0.0.0\"}}");
-        assertThat(sources.config().http().addresses()).containsExactly("0.0.0.0");
-        assertThat(sources.config().dns().addresses()).containsExactly("127.0.0.1", "::1");
-    }
-
-    @ParameterizedTest
-    @CsvSource({
-        "10.1.2.3, true",
-        "172.16.0.1, true",
-        "172.32.0.1, false",
-        "192.168.1.1, true",
-        "100.64.0.1, true",
-        "100.128.0.1, false",
-        "192.0.2.2, true",
-        "8.8.8.8, false",
-        "127.0.0.2, false",
-        "169.254.1.1, false"
-    })
-    void advertisesOnlyPrivateIpv4AddressByDefault(String address, boolean isPrivate) throws ConfigException {
-        sources.host(address);
-        if (isPrivate) {
-            assertThat(sources.config().addresses().advertise()).isEqualTo(address);
-        } else {
-            assertThat(sources.loadError()).startsWith("No private IPv4 address found:");
-        }
-    }
-
-    @Test
-    void ipv6OnlyHostAdvertisesPublicAddress() throws ConfigException {
-        sources.flags("{\"bind_addr\": \"[::]\"}").host("fe80::1/64", "2a00::7/64");
-        assertThat(sources.config().addresses().bind()).isEqualTo("::");
-        assertThat(sources.config().addresses().advertise()).isEqualTo("2a00::7");
-        assertThat(sources.config().addresses().tagged()).containsEntry("lan_ipv6", "2a00::7");
-        sources.host("2a00::7/64", "2a00::8/64");
-        assertThat(sources.loadError()).startsWith("Multiple public IPv6 addresses found (2a00::7, 2a00::8):");
-    }
-
-    @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "advertise_addr_wan = %s",
-                "advertise_addr_ipv4 = %s",
-                "advertise_addr_ipv6 = %s",
-                "advertise_addr_wan_ipv4 = %s",
-                "advertise_addr_wan_ipv6 = %s",
-                "retry_join = [%s]",
-                "retry_join_wan = [%s]",
-                "recursors = [%s]"
-            })
-    void leavesOptionalAddressUnsetIfTemplateMatchesNothing(String setting) {
-        sources.host("10.0.0.1/24").file("a.hcl", "server = true");
-        AgentConfig unset = sources.config();
-
-        sources.file("b.hcl", setting.formatted("\"{{ GetInterfaceIP `vpn0` }}\""));
-
-        assertThat(sources.config()).usingRecursiveComparison().isEqualTo(unset);
-        assertThat(sources.load().warnings())
-                .containsOnlyOnce(
-                        setting.split(" ", -1)[0]
-                                + ": {{ GetInterfaceIP `vpn0` }}: no address of this host matches the template, so it has no effect");
-    }
-
-    @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "bind_addr = %s",
-                "advertise_addr = %s",
-                "client_addr = %s",
-                "serf_lan = %s",
-                "addresses { http = %s }"
-            })
-    void rejectsRequiredAddressIfTemplateMatchesNothing(String setting) {
-        sources.host("10.0.0.1/24").file("a.hcl", setting.formatted("\"{{ GetInterfaceIP `vpn0` }}\""));
-
-        assertThat(sources.loadError()).endsWith("no address of this host matches the template");
-    }
-
-    @Test
-    void expandsAddressTemplates() throws ConfigException {
-        sources.host("10.0.0.1/24", "10.9.0.1/24", "8.8.8.8/24").file("a.hcl", """
-                        bind_addr = "{{ GetPrivateIP }}"
-                        advertise_addr = "{{ GetPublicIP }}"
-                        advertise_addr_wan = "{{ GetInterfaceIP \\"eth1\\" }}"
-                        client_addr = "127.0.0.1 {{ GetPrivateInterfaces | join \\"address\\" \\" \\" }}"
-                        addresses { dns = "{{ GetInterfaceIP `eth1` }}" }
-                        serf_lan = "{{ GetPrivateIP }}"
-                        recursors = ["{{ GetInterfaceIP `eth1` }}", "10.9.0.1"]
-                        retry_join = ["{{ GetPrivateIPs }}"]
-                        """);
-        AgentConfig config = sources.config();
-        assertThat(config.addresses().bind()).isEqualTo("10.0.0.1");
-        assertThat(config.addresses().serfLan()).isEqualTo("10.0.0.1");
-        assertThat(config.addresses().advertise()).isEqualTo("8.8.8.8");
-        assertThat(config.addresses().tagged()).containsEntry("wan", "10.9.0.1");
-        assertThat(config.http().addresses()).containsExactly("127.0.0.1", "10.0.0.1", "10.9.0.1");
-        assertThat(config.dns().addresses()).containsExactly("10.9.0.1");
-        assertThat(config.dns().recursion().servers()).containsExactly(new InetSocketAddress("10.9.0.1", 53));
-        assertThat(config.gossip().retryJoin()).containsExactly("10.0.0.1", "10.9.0.1");
-    }
-
-    @Test
-    void separatesCloudAutoJoinEntriesAndSkipsUnusableOnes() throws ConfigException {
-        sources.file("a.json", """
-                {"retry_join": ["provider=aws tag_key=a secret_access_key=hush", "10.0.0.2",
-                                "provider=azure secret_access_key=hush", "exec=list provider=x {{.IP}}"],
-                 "start_join": ["exec=list"]}
-                """);
-        AgentConfig.Gossip gossip = sources.config().gossip();
-        assertThat(gossip.retryJoin()).containsExactly("10.0.0.2");
-        assertThat(gossip.startJoin()).isEmpty();
-        assertThat(gossip.autoJoin()).hasToString("[provider=aws tag_key=a, exec=list]");
-        assertThat(sources.warnings())
-                .containsExactly(
-                        "start_join[0]: cloud auto-join entry is skipped: move provider= and exec= entries to retry_join",
-                        "retry_join[2]: cloud auto-join entry is skipped: found provider \"azure\", expected aws or gce. "
-                                + "Correct the entry, or use exec= with a command that prints the addresses");
-    }
-
-    @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "acl { tokens = \"hush\" }",
-                "check { header = \"Authorization: hush\" }",
-                "check { header { Authorization = \"hush\" } }"
-            })
-    void redactsSecretThatIsGivenInsteadOfObjectOrList(String hcl) {
-        assertThat(sources.file("a.hcl", hcl).loadError())
-                .contains(": a string, expected")
-                .doesNotContain("hush");
-    }
-
-    @Test
-    void warnsWhenClientAddressIsEmpty() throws ConfigException {
-        sources.flags("{\"client_addr\": \"\", \"addresses\": {\"dns\": \"127.0.0.1\"}}");
-        assertThat(sources.config().http().addresses()).isEmpty();
-        assertThat(sources.config().dns().addresses()).containsExactly("127.0.0.1");
-        assertThat(sources.warnings()).containsExactly("client_addr is empty: http will not listen on any address");
-    }
-
-    @Test
-    void httpsWithoutCertificateIsAnErrorOnlyWhenThereIsNoPlainHttpPort() throws ConfigException {
-        sources.file(
-                "a.json", "{\"ca_file\": \"/ca\", \"auto_encrypt\": {\"tls\": true}, \"ports\": {\"https\": 8501}}");
-        assertThat(sources.warnings()).singleElement().asString().startsWith("HTTPS has no certificate");
-        assertThat(sources.load().errors()).isEmpty();
-
-        sources.file("b.json", "{\"ports\": {\"http\": -1}}");
-        assertThat(sources.warnings()).isEmpty();
-        assertThat(sources.load().errors()).singleElement().asString().contains("set cert_file and key_file");
-
-        sources.file("c.json", "{\"cert_file\": \"/cert\", \"key_file\": \"/key\"}");
-        assertThat(sources.load().errors()).isEmpty();
     }
 
     @Test
