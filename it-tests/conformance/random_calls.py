@@ -539,7 +539,7 @@ def differences(call, expected, actual):
     head = '%s %s ' % (call[0].replace(' late', ''), template)
     if expected[0] != actual[0]:
         token = ' with a token: %.300s' % call[2] if 'token=' in call[1] else ''
-        return [head + 'status: %s != %s (%.100s != %.100s)%s' % (expected[0], actual[0], expected[2], actual[2], token)]
+        return [head + 'status: %s != %s (%.100s != %.200s)%s' % (expected[0], actual[0], expected[2], actual[2], token)]
     if expected[0] not in (200, 'NOERROR'):
         return []
     found = [*diff_values(comparable(expected[2]), comparable(actual[2]))]
