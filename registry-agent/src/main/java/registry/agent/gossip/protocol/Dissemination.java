@@ -1,7 +1,5 @@
 package registry.agent.gossip.protocol;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import java.net.InetSocketAddress;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -14,7 +12,6 @@ import registry.agent.gossip.member.MemberTable;
 import registry.agent.gossip.protocol.Datagram.Kind;
 import registry.agent.gossip.protocol.GossipMessage.Comparison;
 import registry.agent.gossip.protocol.GossipMessage.Envelope;
-import registry.common.util.LruMap;
 
 /**
  * The component that spreads membership updates (new versions of member records) and broadcasts through the cluster. It
@@ -52,9 +49,6 @@ class Dissemination {
      */
     private static final long FULL_SYNC_INTERVAL_PER_MEMBER_MILLIS = 50;
 
-    /** The number of recent broadcast IDs that are remembered to suppress duplicates. */
-    private static final int MAX_SEEN_BROADCASTS = 1_000;
-
     private final LocalNode node;
     private final LocalClock clock;
     private final FailureDetector detector;
@@ -64,7 +58,9 @@ class Dissemination {
 
     private long nextFlushAt = ProbeTarget.NEVER;
     private long lastFlushAt = Long.MIN_VALUE / 2;
-    private final Map<UUID, Boolean> seenBroadcasts = new LruMap<>(MAX_SEEN_BROADCASTS);
+
+    private final SeenBroadcasts seenBroadcasts = new SeenBroadcasts();
+    private long lastBroadcastUpMillis;
 
     private long nextComparison;
     private long nextFullSyncAt = Long.MIN_VALUE;
@@ -200,22 +196,29 @@ class Dissemination {
         nextFlushAt = ProbeTarget.NEVER;
     }
 
-    /**
-     * Forwards a broadcast to the neighbors and, if it came from another node, delivers it locally. Ignores duplicates
-     * and messages that are not broadcasts.
-     */
-    void broadcast(UUID from, GossipMessage message) {
-        String broadcastId = message.broadcastId();
-        if (broadcastId == null
-                || seenBroadcasts.put(UUID.nameUUIDFromBytes(broadcastId.getBytes(UTF_8)), true) != null) {
-            return;
+    /** Sends a new broadcast of this node to the neighbors. */
+    void broadcast(GossipMessage message) {
+        // SeenBroadcasts orders a process's broadcasts by their uptime, so no two may have the same.
+        lastBroadcastUpMillis = Math.max(lastBroadcastUpMillis + 1, clock.upMillis());
+        GossipMessage broadcast = message.withOriginator(node.record(), lastBroadcastUpMillis);
+        if (markSeen(broadcast)) {
+            sendToNeighbors(broadcast, null);
         }
-        if (from.equals(node.id())) {
-            sendToNeighbors(message.withOriginator(node.record(), clock.upMillis()), null);
-        } else {
+    }
+
+    /** Delivers and forwards a received broadcast. Ignores duplicates and messages that are not broadcasts. */
+    void onBroadcast(UUID from, GossipMessage message) {
+        if (markSeen(message)) {
             node.emit(new ProtocolAction.Deliver(message));
             sendToNeighbors(message.forForwarding(), from);
         }
+    }
+
+    /** Returns whether the message is a broadcast that had not been seen before. */
+    private boolean markSeen(GossipMessage message) {
+        String id = message.broadcastId();
+        MemberRecord originator = message.self();
+        return id != null && originator != null && seenBroadcasts.add(originator.process(), message.upMillis(), id);
     }
 
     // Table comparisons (anti-entropy)

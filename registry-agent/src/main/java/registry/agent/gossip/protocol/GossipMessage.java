@@ -2,6 +2,7 @@ package registry.agent.gossip.protocol;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.event.UserEvent;
@@ -18,7 +19,7 @@ import registry.api.json.Json;
  * of the table.
  *
  * @param self the record of the member that created the message, or null if the record is omitted
- * @param upMillis the uptime of that member's process, which is used to resolve name conflicts
+ * @param upMillis the uptime of that member's process, which resolves name conflicts and orders its broadcasts
  * @param members records of other members
  * @param wantsTable whether the sender requests the receiver's full member table
  * @param event a user event, or null
@@ -156,7 +157,7 @@ public record GossipMessage(
      * dropped.
      */
     GossipMessage forForwarding() {
-        return self == null ? withoutRecords() : withoutRecords().withOriginator(self, upMillis);
+        return withoutRecords().withOriginator(Objects.requireNonNull(self), upMillis);
     }
 
     private static GossipMessage create(Consumer<Builder> initializer) {

@@ -183,7 +183,7 @@ public class MembershipProtocol {
                 joiner.onDisconnected(lost.address());
             }
             case ProtocolEvent.ConnectFailed failure -> onConnectFailed(failure);
-            case ProtocolEvent.Broadcast broadcast -> dissemination.broadcast(node.id(), broadcast.message());
+            case ProtocolEvent.Broadcast broadcast -> dissemination.broadcast(broadcast.message());
             case ProtocolEvent.Publish metadata -> {
                 node.publish(metadata.metadata());
                 announce();
@@ -496,7 +496,7 @@ public class MembershipProtocol {
         List<MemberRecord> members = message.members().stream()
                 .filter(member -> member.state() != State.STARTING && isUsable(member))
                 .toList();
-        dissemination.broadcast(from, message);
+        dissemination.onBroadcast(from, message);
         if (message.keyringResponse() != null) {
             node.emit(new ProtocolAction.Deliver(GossipMessage.keyringResponse(message.keyringResponse())));
         }

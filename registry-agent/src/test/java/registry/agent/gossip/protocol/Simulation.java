@@ -173,6 +173,10 @@ final class Simulation {
         final Map<UUID, Long> lastMessage = new HashMap<>();
         final List<ProtocolEvent> waiting = new ArrayList<>();
         final Set<Machine> connected = new LinkedHashSet<>();
+
+        /** The IDs of the broadcasts that this process has sent or delivered. */
+        final Set<String> broadcasts = new HashSet<>();
+
         boolean frozen;
         private boolean isListening;
         private long nextRun = Long.MAX_VALUE;
@@ -228,9 +232,14 @@ final class Simulation {
             if (!frozen) {
                 enqueue(input);
                 run();
-            } else if (waiting.size() < 5_000) {
+            } else if (waiting.size() < 5_000 || input instanceof ProtocolEvent.Message) {
                 waiting.add(input);
             }
+        }
+
+        void broadcast(GossipMessage message) {
+            broadcasts.add(Objects.requireNonNull(message.broadcastId()));
+            take(new ProtocolEvent.Broadcast(message));
         }
 
         private void enqueue(ProtocolEvent input) {
@@ -527,7 +536,11 @@ final class Simulation {
                 message(process, ping.to(), new ProtocolEvent.Ping(process.id, ping.wantsAck()));
             }
             case ProtocolAction.Disconnect dead -> {}
-            case ProtocolAction.Deliver delivered -> {}
+            case ProtocolAction.Deliver(GossipMessage broadcast) -> {
+                if (!process.broadcasts.add(Objects.requireNonNull(broadcast.broadcastId()))) {
+                    violation(process.machine + " delivers broadcast " + broadcast.broadcastId() + " again");
+                }
+            }
             case ProtocolAction.Left _,
                     ProtocolAction.Announced _,
                     ProtocolAction.AwaitsNameHolder _,
