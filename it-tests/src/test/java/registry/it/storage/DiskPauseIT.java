@@ -61,9 +61,12 @@ final class DiskPauseIT {
         try (Cluster cluster = Cluster.of(3).clients(1).disks(128).start()) {
             assumeTrue(cluster.hasNetwork());
             Node client = cluster.node("c1");
+            Node leader = cluster.awaitLeader();
+            leader.put("/v1/agent/check/register", "{\"Name\":\"app\",\"TTL\":\"10m\",\"Status\":\"passing\"}");
+            await().until(() -> leader.get("/v1/health/state/passing").text().contains("\"app\""));
             Path output = directory.resolve("output");
             Process lock = startLock(client, output);
-            try (var writers = new Writers(List.of(client, cluster.awaitLeader()))) {
+            try (var writers = new Writers(List.of(client, leader))) {
                 await().until(() -> Files.readString(output).contains("started"));
                 String abandoned = client.putJson("/v1/session/create", "{\"TTL\":\"10s\"}")
                         .path("ID")
@@ -71,10 +74,14 @@ final class DiskPauseIT {
 
                 cluster.servers().forEach(Node::hangDisk);
                 try {
+                    // The update of the check stalls the leader's disk while the Raft log is idle.
+                    leader.put("/v1/agent/check/pass/app", "");
+                    await().until(() -> leader.agent().log().contains("disk write is stalled"));
                     writers.start();
                     boolean hasExited = lock.waitFor(PAUSE);
                     assertThat(hasExited).as(Files.readString(output)).isFalse();
                     assertThat(writers.acknowledged).hasValue(0);
+                    assertThat(leader.agent().log()).doesNotContain("transferring leadership");
                 } finally {
                     cluster.servers().forEach(Node::resumeDisk);
                 }

@@ -105,7 +105,8 @@ record ClusterView(
      * @param leavers the servers that have notified the leader that they are leaving
      * @param ready the responsive learners that have caught up, each with the time since then
      * @param featureLevels the feature level of each connected server
-     * @param caughtUp the voters that have stored the entry that was last in the previous round
+     * @param aheadOnDisk the voters that have stored an entry that the leader has not, and also the entry that was last
+     *     in the previous round
      * @param isUnreachable whether no voter has been able to connect to this server for a while
      */
     record Leadership(
@@ -115,7 +116,7 @@ record ClusterView(
             Map<String, Duration> sinceLastContact,
             Map<String, Duration> ready,
             Map<String, Integer> featureLevels,
-            Set<String> caughtUp,
+            Set<String> aheadOnDisk,
             boolean isUnreachable) {}
 
     Server self() {

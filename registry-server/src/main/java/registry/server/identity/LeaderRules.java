@@ -23,7 +23,8 @@ import registry.server.state.FeatureLevels;
  * <ol>
  *   <li>A leader whose disk is stalled transfers leadership, because the followers can commit only until its write
  *       queue is full. It cannot vote in that state, so the other voters with a working disk must form a quorum.
- *       Otherwise it remains the leader and serves reads.
+ *       Otherwise it remains the leader and serves reads. An idle server does not notice a stall, so a disk counts as
+ *       working only if it has stored an entry that the leader has not.
  *   <li>A leader to which no voter can connect, for example because of a firewall, transfers leadership to a voter that
  *       can reach a quorum without it.
  *   <li>The leader adds and removes servers as {@link VoterChangePlanner} decides.
@@ -37,7 +38,7 @@ final class LeaderRules {
         List<String> targets = transferTargets(view, leadership.aliveVoters());
         if (view.local().resources().diskStalled()) {
             List<String> healthy =
-                    targets.stream().filter(leadership.caughtUp()::contains).toList();
+                    targets.stream().filter(leadership.aheadOnDisk()::contains).toList();
             if (healthy.size() > voters.size() / 2) {
                 return new Action.Transfer(healthy, "this server's disk is stalled");
             }

@@ -99,7 +99,7 @@ final class VoterManager {
         for (Server other : others) {
             members.featureLevel(other.raftId()).ifPresent(level -> levels.put(other.raftId(), level));
         }
-        long index = previousLastIndex;
+        long index = Math.max(previousLastIndex, members.lastStoredIndex() + 1);
         previousLastIndex = members.lastAppendedIndex();
         Set<String> alive = members.aliveVoters();
         Map<String, Duration> sinceLastContact = members.timeSinceLastContact();

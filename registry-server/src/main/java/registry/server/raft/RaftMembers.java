@@ -81,9 +81,7 @@ public record RaftMembers(
 
     private FollowerProgress progressOf(Peer peer, UnaryOperator<Peer> resolveNode, boolean responsive) {
         boolean isSelf = peer.id().equals(self.getIp());
-        long index = isSelf
-                ? services.storage().log().getLastLogIndex()
-                : services.connections().lastIndexOf(peer.id());
+        long index = isSelf ? lastStoredIndex() : services.connections().lastIndexOf(peer.id());
         long contact = 0;
         if (!isSelf) {
             RaftConnections connections = services.connections();
@@ -122,6 +120,11 @@ public record RaftMembers(
      */
     public long lastAppendedIndex() {
         return node.query(node::getLastLogIndex, Long.MAX_VALUE);
+    }
+
+    /** Returns the index of the last log entry on the local disk. */
+    public long lastStoredIndex() {
+        return services.storage().log().getLastLogIndex();
     }
 
     /** Returns whether a follower has reported to this leader that the entry is on its disk. */
@@ -182,7 +185,7 @@ public record RaftMembers(
      * because it must install a large snapshot.
      */
     public Set<String> readyLearners() {
-        long minIndex = services.storage().log().getLastLogIndex() - JraftOptions.CATCH_UP_MARGIN_ENTRIES;
+        long minIndex = lastStoredIndex() - JraftOptions.CATCH_UP_MARGIN_ENTRIES;
         return aliveLearners().stream()
                 .filter(id -> {
                     long lastIndex = services.connections().lastIndexOf(id);
