@@ -50,11 +50,18 @@ final class RaftLog implements LogStorage {
     private final List<ConfigurationEntry> configurations = new ArrayList<>();
     private volatile long firstIndex;
     private volatile long lastIndex;
-    private volatile long lastTerm;
     private volatile long keepFrom;
+
+    /**
+     * A copy of the last entry, which JRaft reads for every heartbeat to get its term. It is set before
+     * {@link #lastIndex} grows, and is meaningless while the log is empty.
+     */
+    private volatile @Nullable StoredEntry lastEntry;
 
     /** The new first index of the latest compaction. It is set before the entries are deleted. */
     private volatile long compactedBefore;
+
+    private record StoredEntry(long index, byte[] value) {}
 
     /**
      * Opens the log and verifies all of its entries.
@@ -66,7 +73,7 @@ final class RaftLog implements LogStorage {
         this.log = store.family(NodeStore.LOG);
         this.meta = store.family(NodeStore.META);
         readLog();
-        lastTerm = termAt(lastIndex);
+        loadLastEntry();
     }
 
     /** Writes rows to the {@code meta} column family atomically and durably. */
@@ -91,14 +98,7 @@ final class RaftLog implements LogStorage {
         var entry = new LogEntry(EntryType.ENTRY_TYPE_CONFIGURATION);
         entry.setId(new LogId(lastIndex + 1, term));
         entry.setPeers(List.of(new PeerId(raftId, JraftNode.NO_PORT)));
-        store.write(
-                batch -> {
-                    batch.put(log, key(entry.getId().getIndex()), encode(entry));
-                    put(batch, metaRows);
-                },
-                true);
-        lastTerm = term;
-        lastIndex = entry.getId().getIndex();
+        append(List.of(entry), metaRows);
         configurations.add(configuration(entry));
     }
 
@@ -132,7 +132,14 @@ final class RaftLog implements LogStorage {
      * the disk is hung.
      */
     long lastTerm() {
-        return isEmpty() ? 0 : lastTerm;
+        StoredEntry last = lastEntry;
+        LogEntry entry = last == null || isEmpty() ? null : decode(last.index(), last.value());
+        return entry == null ? 0 : entry.getId().getTerm();
+    }
+
+    private void loadLastEntry() {
+        byte[] value = store.get(NodeStore.LOG, key(lastIndex));
+        lastEntry = value == null ? null : new StoredEntry(lastIndex, value);
     }
 
     /** Reads the entire log, so that damage is detected before the server handles requests. */
@@ -231,17 +238,14 @@ final class RaftLog implements LogStorage {
         if (index < firstIndex || index > lastIndex) {
             return null;
         }
-        byte[] value = store.get(NodeStore.LOG, key(index));
+        StoredEntry last = lastEntry;
+        byte[] value = last != null && last.index() == index ? last.value() : store.get(NodeStore.LOG, key(index));
         return value == null ? null : decode(index, value);
     }
 
     @Override
     @Deprecated
     public long getTerm(long index) {
-        return termAt(index);
-    }
-
-    private long termAt(long index) {
         LogEntry entry = getEntry(index);
         return entry == null ? 0 : entry.getId().getTerm();
     }
@@ -253,16 +257,23 @@ final class RaftLog implements LogStorage {
 
     @Override
     public int appendEntries(List<LogEntry> entries) {
+        append(entries, Map.of());
+        return entries.size();
+    }
+
+    private void append(List<LogEntry> entries, Map<String, String> metaRows) {
+        var last = new StoredEntry(entries.getLast().getId().getIndex(), encode(entries.getLast()));
         store.write(
                 batch -> {
-                    for (LogEntry entry : entries) {
+                    for (LogEntry entry : entries.subList(0, entries.size() - 1)) {
                         batch.put(log, key(entry.getId().getIndex()), encode(entry));
                     }
+                    batch.put(log, key(last.index()), last.value());
+                    put(batch, metaRows);
                 },
                 true);
-        lastTerm = entries.getLast().getId().getTerm();
-        lastIndex = entries.getLast().getId().getIndex();
-        return entries.size();
+        lastEntry = last;
+        lastIndex = last.index();
     }
 
     @Override
@@ -284,7 +295,7 @@ final class RaftLog implements LogStorage {
     public boolean truncateSuffix(long lastKept) {
         rewrite(firstIndex, batch -> batch.deleteRange(log, key(lastKept + 1), key(Long.MAX_VALUE)));
         lastIndex = lastKept;
-        lastTerm = termAt(lastKept);
+        loadLastEntry();
         return true;
     }
 
