@@ -56,7 +56,8 @@ public final class ServerStatusPoller implements AutoCloseable {
      *
      * @param datacenter the local datacenter; servers in other datacenters are ignored
      * @param address the RPC address of the polling server, or an empty string on a client agent
-     * @param onChange called when a server connects or reports a different status; must not block
+     * @param onChange called when a server connects, or reports a change other than
+     *     {@linkplain ServerStatus#withoutProgress progress}; must not block
      */
     public ServerStatusPoller(
             Transport transport, String datacenter, String nodeId, String address, Runnable onChange) {
@@ -210,7 +211,7 @@ public final class ServerStatusPoller implements AutoCloseable {
             latest = new Received(connection, status);
             if (previous == null
                     || previous.connection() != connection
-                    || !previous.status().equals(status)) {
+                    || !previous.status().withoutProgress().equals(status.withoutProgress())) {
                 onChange.run();
             }
         }

@@ -118,6 +118,29 @@ public record ServerStatus(
         }
     }
 
+    /**
+     * Returns this status without the progress of a server that has a leader. Its last index grows with every write,
+     * and no action waits for that.
+     */
+    public ServerStatus withoutProgress() {
+        if (!hasLeader()) {
+            return this;
+        }
+        return new ServerStatus(
+                datacenter,
+                server,
+                phase,
+                clusterId,
+                expect,
+                vote,
+                provisional,
+                new Raft(raft.leader(), raft.voters(), raft.unreachable(), /* lastIndex= */ 0),
+                notes,
+                resources,
+                removed,
+                problem);
+    }
+
     public String raftId() {
         return server.raftId();
     }
