@@ -5,6 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -14,7 +20,7 @@ import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
 
-/** Verifies that writes time out while a membership change is blocked on the leader's disk. */
+/** Verifies that writes time out while the leader's disk is stalled. */
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
 final class WriteTimeoutIT {
@@ -45,6 +51,34 @@ final class WriteTimeoutIT {
 
             leader.resumeDisk();
             await().until(() -> client.put("/v1/kv/after", VALUE, TIMEOUT).isOk());
+        }
+    }
+
+    @Test
+    void largeWritesFailWhileDiskOfSoleServerIsStalled() throws Exception {
+        try (Cluster cluster = Cluster.of(1).disks(128).start();
+                var writers = Executors.newVirtualThreadPerTaskExecutor()) {
+            Assumptions.assumeTrue(cluster.hasNetwork());
+            Node server = cluster.node("s1");
+            // Together, the values exceed the budget for large commands.
+            Callable<String> write = () -> server.client()
+                    .put("/v1/kv/large", new byte[500_000], TIMEOUT)
+                    .text();
+            for (Future<String> response : writers.invokeAll(Collections.nCopies(12, write))) {
+                assertThat(response.get()).isEqualTo("true");
+            }
+
+            server.hangDisk();
+            List<String> errors = new ArrayList<>();
+            for (Future<String> response : writers.invokeAll(Collections.nCopies(12, write))) {
+                errors.add(response.get());
+            }
+            assertThat(errors)
+                    .anyMatch(error -> error.contains("too many pending writes"))
+                    .allMatch(error -> error.contains("too many pending writes") || error.contains("timed out after"));
+
+            server.resumeDisk();
+            await().until(() -> write.call().equals("true"));
         }
     }
 

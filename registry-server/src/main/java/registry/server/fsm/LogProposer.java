@@ -1,6 +1,5 @@
 package registry.server.fsm;
 
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import registry.api.ApiException;
@@ -22,10 +21,8 @@ import registry.server.upgrade.FeatureLevelGate;
  */
 public record LogProposer(Consensus consensus, Fsm fsm, Clock clock, WriteTimeout timeout, long term)
         implements Proposer {
-    private static final Duration WRITE_TIMEOUT = Duration.ofSeconds(30);
-
     public LogProposer(Consensus consensus, Fsm fsm, Clock clock) {
-        this(consensus, fsm, clock, new WriteTimeout(WRITE_TIMEOUT, clock), Consensus.ANY_TERM);
+        this(consensus, fsm, clock, new WriteTimeout(Consensus.WRITE_TIMEOUT, clock), Consensus.ANY_TERM);
     }
 
     /** Returns a proposer whose commands fail with {@code NO_LEADER} unless they enter the log in the given term. */

@@ -244,8 +244,8 @@ public final class JraftNode implements AutoCloseable {
     }
 
     /**
-     * Proposes a command as described in {@link ReplicatedLog#propose}. For a large command, this method may block
-     * until there is room in the queue.
+     * Proposes a command as described in {@link ReplicatedLog#propose}. For a large command, this method waits up to
+     * {@link ReplicatedLog#WRITE_TIMEOUT} for room in the queue.
      */
     public CompletableFuture<Object> propose(byte[] command, long term) {
         // Reject the command if this leader is still applying entries of earlier terms, because the
@@ -262,12 +262,11 @@ public final class JraftNode implements AutoCloseable {
         // Increment both counters before checking either limit, because decrementPending() always decrements both.
         int queuedCommands = pendingCommands.incrementAndGet();
         long queuedBytes = pendingBytes.addAndGet(bytes);
-        if (queuedCommands > JraftOptions.MAX_PENDING_COMMANDS || queuedBytes > MAX_PENDING_BYTES) {
+        if (queuedCommands > JraftOptions.MAX_PENDING_COMMANDS
+                || queuedBytes > MAX_PENDING_BYTES
+                || (bytes >= LARGE_COMMAND_BYTES && !acquireLargeCommandPermits(bytes))) {
             decrementPending(bytes);
             return CompletableFuture.failedFuture(Proposal.overloaded());
-        }
-        if (bytes >= LARGE_COMMAND_BYTES) {
-            largeCommandPermits.acquireUninterruptibly(Math.min(bytes, MAX_PENDING_LARGE_BYTES));
         }
         Proposal proposal = new Proposal(bytes, this::releaseQueueCapacity);
         try {
@@ -276,6 +275,18 @@ public final class JraftNode implements AutoCloseable {
             proposal.run(new Status(RaftError.ENODESHUTDOWN, "stopped"));
         }
         return proposal;
+    }
+
+    private boolean acquireLargeCommandPermits(int bytes) {
+        try {
+            return largeCommandPermits.tryAcquire(
+                    Math.min(bytes, MAX_PENDING_LARGE_BYTES),
+                    ReplicatedLog.WRITE_TIMEOUT.toNanos(),
+                    TimeUnit.NANOSECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
     }
 
     private void releaseQueueCapacity(int bytes) {

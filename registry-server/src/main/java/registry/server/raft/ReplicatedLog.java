@@ -1,5 +1,6 @@
 package registry.server.raft;
 
+import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -16,6 +17,9 @@ public interface ReplicatedLog {
 
     /** The term that lets a leader {@linkplain #propose propose} a command in any term. */
     long ANY_TERM = -1;
+
+    /** How long a write waits for room in the proposal queue, and then for its result. */
+    Duration WRITE_TIMEOUT = Duration.ofSeconds(30);
 
     /**
      * Proposes a command. Once a quorum has the command on disk and this server has applied it, the future completes on
