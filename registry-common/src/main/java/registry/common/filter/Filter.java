@@ -169,7 +169,7 @@ public final class Filter {
         }
         if (raw.isRecord()) {
             Predicate<Object> test = field(match, depth, type);
-            return value -> value == null ? negated : test.test(value);
+            return value -> value == null ? matchesMissing(match) : test.test(value);
         }
         if (depth < match.selector().size()) {
             throw invalidSelector(match);
@@ -208,7 +208,7 @@ public final class Filter {
         Predicate<@Nullable Object> test = value(match, depth + 1, values);
         return value -> {
             Object found = value instanceof Map<?, ?> map ? map.get(key) : null;
-            return found == null ? match.negated() : test.test(found);
+            return found == null ? matchesMissing(match) : test.test(found);
         };
     }
 
@@ -229,6 +229,14 @@ public final class Filter {
         }
         Predicate<Object> test = field(match, depth, elements);
         return value -> value instanceof Collection<?> all && all.stream().anyMatch(test);
+    }
+
+    /**
+     * Returns the result for a missing map key or object, which is empty, and neither equals, contains nor matches any
+     * value. See {@code NotPresentDisposition} in github.com/hashicorp/go-bexpr.
+     */
+    private static boolean matchesMissing(Match match) {
+        return (match.operator() == Operator.IS_EMPTY) != match.negated();
     }
 
     private static boolean matchesCollection(Match match, Collection<?> all) {

@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -68,6 +70,61 @@ class FilterTest {
             })
     void evaluatesFiltersLikeConsul(String filter, boolean expected) {
         assertThat(Filter.of(filter, NodeService.class).test(WEB)).isEqualTo(expected);
+    }
+
+    record Values(
+            @Nullable String text,
+            int number,
+            boolean flag,
+            @Nullable List<String> list,
+            @Nullable Map<String, String> map) {}
+
+    record Row(Values plain, @Nullable Values absent, Map<String, Values> keyed, List<Values> elements) {}
+
+    /**
+     * The expected results are those of {@code evaluate.go} in go-bexpr 0.1.2, which Consul uses. The exception is
+     * {@code matches} on a missing key, which is true there and false in later versions.
+     */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            # Operator           | Negated operator         | Missing | Null or empty
+            $.Text == a          | $.Text != a              | false   | false
+            $.Text == ``         | $.Text != ``             | false   | true
+            a in $.Text          | a not in $.Text          | false   | false
+            `` in $.Text         | `` not in $.Text         | false   | true
+            $.Text contains a    | $.Text not contains a    | false   | false
+            $.Text contains ``   | $.Text not contains ``   | false   | true
+            $.Text matches a     | $.Text not matches a     | false   | false
+            $.Text matches `.*`  | $.Text not matches `.*`  | false   | true
+            $.Number == 0        | $.Number != 0            | false   | true
+            $.Flag == false      | $.Flag != false          | false   | true
+            `` in $.List         | `` not in $.List         | false   | false
+            $.List contains a    | $.List not contains a    | false   | false
+            $.List is empty      | $.List is not empty      | true    | true
+            `` in $.Map          | `` not in $.Map          | false   | false
+            $.Map contains a     | $.Map not contains a     | false   | false
+            $.Map is empty       | $.Map is not empty       | true    | true
+            $.Map.key == ``      | $.Map.key != ``          | false   | false
+            """)
+    void evaluatesMissingNullAndEmptyValues(String plain, String negated, boolean ifMissing, boolean ifEmpty) {
+        var nulls = new Values(null, 0, false, null, null);
+        var row = new Row(nulls, null, Map.of("blank", new Values("", 0, false, List.of(), Map.of())), List.of());
+
+        Map.of("Keyed.none", ifMissing, "Absent", ifMissing, "Plain", ifEmpty, "Keyed.blank", ifEmpty)
+                .forEach((selector, expected) -> {
+                    assertResult(plain.replace("$", selector), row, expected);
+                    assertResult(negated.replace("$", selector), row, !expected);
+                });
+        // A list without elements has none that satisfies either condition.
+        assertResult(plain.replace("$", "Elements"), row, false);
+        assertResult(negated.replace("$", "Elements"), row, false);
+    }
+
+    private static void assertResult(String filter, Row row, boolean expected) {
+        assertThat(Filter.of(filter, Row.class).test(row)).as(filter).isEqualTo(expected);
+        assertThat(Filter.of("not " + filter, Row.class).test(row))
+                .as("not %s", filter)
+                .isEqualTo(!expected);
     }
 
     @ParameterizedTest

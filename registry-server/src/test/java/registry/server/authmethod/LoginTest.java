@@ -11,6 +11,7 @@ import static registry.server.authmethod.TestIssuer.claims;
 import static registry.server.authmethod.TestIssuer.signingInput;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.NullNode;
 import com.sun.net.httpserver.HttpServer;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -247,6 +248,22 @@ final class LoginTest {
         assertThat(token.path("Policies").findValuesAsText("Name")).containsExactly("readers");
         assertThat(token.findValuesAsText("NodeName")).containsExactly("web-1");
         assertThat(canWriteService(token, "ops")).isTrue();
+    }
+
+    @Test
+    void claimWithoutElementsIsEmpty() {
+        rule("node", "member", "list.groups is not empty");
+        rule("node", "guest", "list.groups is empty");
+
+        assertThat(boundNodes(claims())).containsExactly("guest");
+        for (Object none : List.of(NullNode.instance, List.of())) {
+            assertThat(boundNodes(claims("groups", none))).as("%s", none).containsExactly("guest");
+        }
+        assertThat(boundNodes(claims("groups", "dev"))).containsExactly("member");
+    }
+
+    private List<String> boundNodes(Map<String, Object> claims) {
+        return login(TRUSTED.sign(claims)).findValuesAsText("NodeName");
     }
 
     @Test
