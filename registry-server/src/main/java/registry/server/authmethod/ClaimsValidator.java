@@ -55,7 +55,7 @@ final class ClaimsValidator {
         double notBefore = date(claims, "nbf");
         double expires = date(claims, "exp");
         double start = Math.max(issued, notBefore);
-        if (!claims.has("exp")) {
+        if (!claims.hasNonNull("exp")) {
             if (start == 0) {
                 throw Denials.of("the JWT has none of the claims iat, nbf and exp; at least one is required");
             }
@@ -72,10 +72,10 @@ final class ClaimsValidator {
         }
     }
 
-    /** Returns a date in seconds since the epoch, or 0 if the claim is missing. */
+    /** Returns a date in seconds since the epoch, or 0 if the claim is missing or null. */
     private static double date(JsonNode claims, String name) {
         JsonNode date = claims.path(name);
-        if (!date.isMissingNode() && !(date.isNumber() && Double.isFinite(date.doubleValue()))) {
+        if (claims.hasNonNull(name) && !(date.isNumber() && Double.isFinite(date.doubleValue()))) {
             throw Denials.of("the JWT's claim " + name + " is not a number");
         }
         return date.doubleValue();

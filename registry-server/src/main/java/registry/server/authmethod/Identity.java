@@ -5,10 +5,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /**
  * The mapped claims of a verified JWT, against which the selectors of binding rules are evaluated. Claims that are
- * missing from the JWT have no entry.
+ * missing from the JWT have no entry. As in Consul, lists omit empty strings, and numbers are truncated to integers.
  */
 record Identity(
         @JsonProperty("value") Map<String, String> values,
@@ -30,12 +31,13 @@ record Identity(
         var lists = new HashMap<String, List<String>>();
         config.listClaimMappings().forEach((claim, target) -> {
             JsonNode value = find(claims, claim);
-            if (value.isArray()) {
+            if (isPresent(value)) {
+                Stream<JsonNode> elements = value.isArray() ? value.valueStream() : Stream.of(value);
                 lists.put(
                         target,
-                        value.valueStream().map(each -> scalar(claim, each)).toList());
-            } else if (isPresent(value)) {
-                lists.put(target, List.of(scalar(claim, value)));
+                        elements.map(each -> scalar(claim, each))
+                                .filter(each -> !each.isEmpty())
+                                .toList());
             }
         });
         return new Identity(values, lists);
@@ -53,6 +55,6 @@ record Identity(
         if (value.isContainerNode() || value.isNull()) {
             throw Denials.of("claim \"" + claim + "\" is not a string, number or boolean");
         }
-        return value.asText();
+        return value.isFloatingPointNumber() ? Long.toString(value.longValue()) : value.asText();
     }
 }

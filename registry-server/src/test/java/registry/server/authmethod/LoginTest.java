@@ -187,6 +187,8 @@ final class LoginTest {
         assertDenied("none of the claims", TRUSTED.sign(claims("nbf", null, "exp", null)));
         assertDenied("not a number", TRUSTED.sign(claims("exp", "never")));
         assertAccepted(TRUSTED.sign(claims("exp", null)));
+        assertAccepted(TRUSTED.sign(claims("iat", NullNode.instance, "exp", NullNode.instance)));
+        assertDenied("expired", TRUSTED.sign(claims("nbf", now - 211, "exp", NullNode.instance)));
 
         String justExpired = TRUSTED.sign(claims("nbf", now - 900, "exp", now - 61));
         configure(Map.of("ClockSkewLeeway", "10m"));
@@ -256,10 +258,18 @@ final class LoginTest {
         rule("node", "guest", "list.groups is empty");
 
         assertThat(boundNodes(claims())).containsExactly("guest");
-        for (Object none : List.of(NullNode.instance, List.of())) {
+        for (Object none : List.of(NullNode.instance, List.of(), "", List.of(""))) {
             assertThat(boundNodes(claims("groups", none))).as("%s", none).containsExactly("guest");
         }
         assertThat(boundNodes(claims("groups", "dev"))).containsExactly("member");
+    }
+
+    @Test
+    void numericClaimIsComparedAsInteger() {
+        rule("node", "other", "value.team != 1000");
+
+        assertThat(boundNodes(claims("org", Map.of("team", 1000.0)))).isEmpty();
+        assertThat(boundNodes(claims("org", Map.of("team", 1001)))).containsExactly("other");
     }
 
     private List<String> boundNodes(Map<String, Object> claims) {
