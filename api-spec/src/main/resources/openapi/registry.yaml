@@ -2658,7 +2658,7 @@ paths:
       tags: [acl]
       summary: Delete a token
       description: |-
-        Returns `true` even if the token does not exist.
+        Returns `true` even if the token does not exist. A secret ID in place of the accessor ID is rejected.
 
         Required ACL: `acl:write`.
       responses:
@@ -2751,7 +2751,7 @@ paths:
       tags: [acl]
       summary: Delete a policy
       description: |-
-        Returns `true` even if the policy does not exist.
+        Returns `true` even if no policy has this ID. A name is rejected.
 
         Required ACL: `acl:write`.
       responses:
@@ -2872,7 +2872,7 @@ paths:
       tags: [acl]
       summary: Delete a role
       description: |-
-        Returns `true` even if the role does not exist.
+        Returns `true` even if no role has this ID. A name is rejected.
 
         Required ACL: `acl:write`.
       responses:

@@ -2,6 +2,7 @@ package registry.consul;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static registry.server.authmethod.AuthMethodTables.METHODS;
 import static registry.server.authmethod.AuthMethodTables.RULES;
 
@@ -18,9 +19,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.AclToken;
 import registry.api.json.Json;
+import registry.common.acl.DefaultPolicy;
+import registry.server.TestServer;
 import registry.server.acl.AclTables;
 import registry.server.authmethod.AuthMethod;
 import registry.server.authmethod.BindingRule;
+import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
 import registry.server.state.Op;
 import registry.server.state.State;
@@ -72,6 +76,26 @@ class AuthMethodImporterTest {
         assertThat(imported.table(RULES).rows()).isEqualTo(original.table(RULES).rows());
         assertThat(AclTables.loginTokenIds(imported, "nomad")).containsExactly("login");
         assertThat(imported.featureLevel()).isEqualTo(AclToken.AUTH_METHOD_LEVEL);
+    }
+
+    @Test
+    void deletingSkippedMethodDeletesItsTokens() throws IOException {
+        ConsulState.Imported base = ConsulFiles.convert(ConsulFiles.archive("acl"));
+        State start = withAuthMethods(base.state());
+        Op<?> unsupportedUpdate = AuthMethodImporter.methods(json("[{\"Name\":\"nomad\",\"Type\":\"oidc\"}]"), skipped);
+        State state = Fsm.after(start, start.index(), start.time(), unsupportedUpdate);
+        try (var test =
+                new TestServer(dir, AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement("root"))) {
+            await().until(() -> AclTables.bySecret(test.state(), "root") != null);
+            ConsulFiles.restore(test.as("root"), new ConsulState.Imported(base.info(), state, base.report()));
+            await().until(() -> AclTables.bySecret(test.state(), "root") != null);
+            assertThat(test.state().table(METHODS).rows()).isEmpty();
+            assertThat(AclTables.loginTokenIds(test.state(), "nomad")).hasSize(1);
+
+            test.as("root").write("DELETE /v1/acl/auth-method/", "nomad", "");
+
+            assertThat(AclTables.loginTokenIds(test.state(), "nomad")).isEmpty();
+        }
     }
 
     private State withAuthMethods(State state) throws IOException {

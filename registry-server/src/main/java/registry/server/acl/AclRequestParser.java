@@ -155,6 +155,9 @@ public final class AclRequestParser {
             if (!parsed.authMethod().isEmpty() && !parsed.authMethod().equals(current.authMethod())) {
                 throw ApiException.rejected("Cannot change AuthMethod of " + id);
             }
+            if (!parsed.lifetime().isZero()) {
+                throw ApiException.rejected("Cannot change expiration time of " + id);
+            }
             PolicyTemplates.check(token.grants());
             return new AclOp.UpdateToken(token.with(t -> t.accessorId = id));
         };
@@ -189,6 +192,9 @@ public final class AclRequestParser {
             AclToken callerToken = AclTables.bySecret(state, request.token());
             if (callerToken != null && AclTables.key(callerToken).equals(accessorId)) {
                 throw ApiException.rejected("Deletion of the request's authorization token is not permitted");
+            }
+            if (AclTables.token(state, accessorId) == null && AclTables.isSecretInUse(state, request.name())) {
+                throw ApiException.rejected("Cannot delete a token by its SecretID; specify its AccessorID");
             }
             return new AclOp.DeleteTokens(List.of(accessorId));
         };
@@ -290,7 +296,7 @@ public final class AclRequestParser {
             }
             requireName(POLICY_NAME, "Policy", policy.name());
             // An imported policy can have rules that the API rejects. They may stay unchanged.
-            AclPolicy stored = state.table(AclTables.POLICIES).get(request.name());
+            AclPolicy stored = state.table(AclTables.POLICIES).get(Keys.fold(request.name()));
             if (stored == null || !stored.rules().equals(policy.rules())) {
                 Rule.parse(policy.rules());
             }
@@ -306,7 +312,7 @@ public final class AclRequestParser {
             if (builtin != null) {
                 throw ApiException.rejected("Delete operation not permitted on the builtin %s policy", builtin);
             }
-            return new AclOp.DeletePolicy(request.name());
+            return new AclOp.DeletePolicy(idToDelete(request, "policy"));
         };
     }
 
@@ -323,12 +329,25 @@ public final class AclRequestParser {
     }
 
     Supplier<AclOp<?>> deleteRole(State state, ServerRequest request) {
-        return () -> new AclOp.DeleteRole(request.name());
+        return () -> new AclOp.DeleteRole(idToDelete(request, "role"));
     }
 
-    /** Returns the ID in the path, or a random ID for a new object. */
+    /**
+     * Returns the ID in the path, in lowercase. Deleting an unknown ID succeeds, so this method rejects anything else,
+     * such as a name.
+     */
+    public static String idToDelete(ServerRequest request, String kind) {
+        if (!Keys.isUuid(request.name())) {
+            throw ApiException.rejected(
+                    "Cannot delete %s \"%s\": expected its ID. A UUID must be 36 characters, with only hexadecimal digits and hyphens",
+                    kind, request.name());
+        }
+        return Keys.fold(request.name());
+    }
+
+    /** Returns the ID in the path in lowercase, or a random ID for a new object. */
     private static String idOf(ServerRequest request) {
-        return request.name().isEmpty() ? UUID.randomUUID().toString() : request.name();
+        return request.name().isEmpty() ? UUID.randomUUID().toString() : Keys.fold(request.name());
     }
 
     private static void requireName(Pattern pattern, String kind, String name) {

@@ -19,6 +19,8 @@ import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
 import registry.server.acl.AclFeature;
+import registry.server.acl.AclRequestParser;
+import registry.server.acl.AclTables;
 import registry.server.feature.ServerContext;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;
@@ -185,13 +187,14 @@ final class AuthMethodEndpoint {
     }
 
     /**
-     * Deletes an auth method. If the auth method does not exist, the request succeeds without proposing a Raft command.
-     * Proposing one could needlessly raise the feature level that the cluster requires.
+     * Deletes an auth method and its tokens, which also exist if an import has skipped the method. If there is nothing
+     * to delete, no Raft command is proposed, because it could raise the feature level that the cluster requires.
      */
     private boolean deleteMethod(State state, ServerRequest request) {
         String name = request.name("auth method name");
-        return AuthMethodTables.method(state, name) == null
-                || server.requestProposer().propose(new AuthMethodOp.DeleteMethod(name));
+        boolean isUnknown = AuthMethodTables.method(state, name) == null
+                && AclTables.loginTokenIds(state, name).isEmpty();
+        return isUnknown || server.requestProposer().propose(new AuthMethodOp.DeleteMethod(name));
     }
 
     private BindingRule putRule(State state, ServerRequest request) {
@@ -226,7 +229,7 @@ final class AuthMethodEndpoint {
     }
 
     private boolean deleteRule(State state, ServerRequest request) {
-        String id = request.name("binding rule ID");
+        String id = AclRequestParser.idToDelete(request, "binding rule");
         return AuthMethodTables.rule(state, id) == null
                 || server.requestProposer().propose(new AuthMethodOp.DeleteRule(id));
     }

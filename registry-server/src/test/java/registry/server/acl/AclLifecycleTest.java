@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -32,7 +33,8 @@ import registry.server.state.State;
 
 /**
  * Tests where and for how long a token's permissions apply. The token has a role, whose policy allows reading keys. In
- * requests, {@code $token}, {@code $role} and {@code $policy} stand for their IDs.
+ * requests, {@code $token}, {@code $role} and {@code $policy} stand for their IDs, and {@code $ROLE} and
+ * {@code $POLICY} for the IDs in uppercase.
  */
 class AclLifecycleTest {
     private static final String ROOT = "root";
@@ -67,6 +69,8 @@ class AclLifecycleTest {
                 send("PUT role", "{'Name':'r','Policies':[{'Name':'p'}]}")
                         .path("ID")
                         .asText());
+        ids.put("$POLICY", ids.get("$policy").toUpperCase(Locale.ROOT));
+        ids.put("$ROLE", ids.get("$role").toUpperCase(Locale.ROOT));
         JsonNode token = send("PUT token", "{'Roles':[{'Name':'r'}]}");
         ids.put("$token", token.path("AccessorID").asText());
         secret = token.path("SecretID").asText();
@@ -78,6 +82,10 @@ class AclLifecycleTest {
                     PUT role/$role        | {'Name':'r'}
                     PUT policy/$policy    | {'Name':'p'}
                     PUT policy/$policy    | {'Name':'p','Rules':'$rules','Datacenters':['dc2']}
+                    PUT role/$ROLE        | {'Name':'r'}
+                    PUT policy/$POLICY    | {'Name':'p'}
+                    DELETE role/$ROLE     | {}
+                    DELETE policy/$POLICY | {}
                     DELETE role/$role     | {}
                     DELETE policy/$policy | {}
                     """)
@@ -118,6 +126,7 @@ class AclLifecycleTest {
                     PUT token/$token         | {'Local':true}                               | cannot toggle local mode
                     PUT token/$token         | {'AuthMethod':'m'}                           | Cannot change AuthMethod
                     PUT token/$token         | {'ExpirationTime':'2100-01-01T00:00:00Z'}    | Cannot change expiration time
+                    PUT token/$token         | {'ExpirationTTL':'5m'}                       | Cannot change expiration time
                     PUT token/$token         | {'ServiceIdentities':[{'ServiceName':'a b'}]} | invalid
                     PUT role/$role           | {'Name':'r','NodeIdentities':[{'NodeName':'a b','Datacenter':'dc1'}]} | invalid
                     PUT role/$role           | {'Name':'r','ID':'$unknown'}                 | do not match
@@ -132,6 +141,11 @@ class AclLifecycleTest {
                     PUT policy/$management   | {'Name':'m','Rules':'$rules'}                | Changing the Rules
                     PUT policy/$readOnly     | {'Name':'m','Rules':'$rules'}                | Changing the Rules or Datacenters
                     PUT bootstrap            | {}                                           | bootstrap no longer allowed
+                    DELETE token/$secret     | {}                                           | specify its AccessorID
+                    DELETE policy/p          | {}                                           | policy "p": expected its ID
+                    DELETE role/r            | {}                                           | role "r": expected its ID
+                    DELETE binding-rule/b    | {}                                           | rule "b": expected its ID
+                    DELETE role/a-name-that-is-as-long-as-a-uuid-too | {}                   | expected its ID
                     DELETE policy/$management | {}                                          | not permitted
                     """)
     void rejectsInvalidChange(String request, String body, String error) {
@@ -162,7 +176,16 @@ class AclLifecycleTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"token/$token", "role/$role", "policy/$policy"})
+    @ValueSource(
+            strings = {
+                "token/$token",
+                "role/$role",
+                "policy/$policy",
+                "token/$unknown",
+                "role/$unknown",
+                "policy/$unknown",
+                "binding-rule/$unknown"
+            })
     void deletionReturnsTrue(String path) {
         assertThat(send("DELETE " + path, "{}").booleanValue()).isTrue();
     }
