@@ -21,6 +21,7 @@ import registry.api.AclPolicy;
 import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
+import registry.api.json.Json;
 import registry.common.acl.PolicyParser;
 import registry.common.acl.Rule;
 import registry.common.util.ByteArrays;
@@ -137,7 +138,8 @@ final class AclImporter {
             ops.add(tx -> AclTables.put(tx, AclTables.POLICIES, legacyPolicy));
         }
         row.put("CreateTime", decodeTime(row.path("CreateTime")));
-        row.put("ExpirationTime", decodeTime(row.path("ExpirationTime")));
+        String expiration = decodeTime(row.path("ExpirationTime"));
+        row.put("ExpirationTime", expiration.equals(Json.ZERO_TIME.toString()) ? "" : expiration);
         AclToken token = ConsulStructMapper.record(row, AclToken.class);
         ops.add(tx -> {
             // A snapshot can contain a legacy token from before it received its AccessorID.

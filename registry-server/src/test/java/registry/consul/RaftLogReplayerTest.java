@@ -65,6 +65,18 @@ class RaftLogReplayerTest {
         assertThat(imported).isEqualTo(expected);
     }
 
+    @Test
+    void tokenWithZeroExpirationTimeNeverExpires() throws IOException {
+        for (String time : List.of("0001-01-01T00:00:00Z", "1970-01-01T00:00:00Z")) {
+            var token = Map.of("AccessorID", time, "SecretID", time, "ExpirationTime", AclImporter.encodeTime(time));
+            replay(MessageType.ACL_TOKEN, Map.of("Tokens", List.of(token)));
+        }
+
+        assertThat(AclTables.tokens(replayer.state()))
+                .extracting(AclToken::expirationTime)
+                .containsExactly("");
+    }
+
     /** A restore keeps the time between the state's time and each deadline. */
     @Test
     void leavesSessionsAndTokensTheirWholeRemainingTime() throws IOException {

@@ -25,6 +25,7 @@ import registry.api.compat.RequestBodyDecoder;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.common.acl.Authorizer;
+import registry.common.acl.ResolvedToken;
 import registry.common.acl.Rule;
 import registry.common.task.Clock;
 import registry.rpc.ServerRequest;
@@ -127,8 +128,21 @@ public final class AclRequestParser {
             String authMethod = body.text("AuthMethod");
             AclToken token = AclObjects.withoutIndex(body.record(AclToken.class));
             body.ignore("ID", "Legacy");
-            return new TokenRequest(token, requireNonNullElse(lifetime, Duration.ZERO), authMethod);
+            return new TokenRequest(
+                    withValidExpiration(token), requireNonNullElse(lifetime, Duration.ZERO), authMethod);
         });
+    }
+
+    /** Rejects a malformed expiration time, and removes Go's zero time, which means that it is not set. */
+    private static AclToken withValidExpiration(AclToken token) {
+        try {
+            boolean isZero = ResolvedToken.expiresAt(token.expirationTime()).equals(Json.ZERO_TIME);
+            return isZero ? token.with(t -> t.expirationTime = "") : token;
+        } catch (DateTimeParseException e) {
+            throw ApiException.badRequest(
+                    "Bad request: Token decoding failed: ExpirationTime \"%s\" is not an RFC 3339 timestamp",
+                    token.expirationTime());
+        }
     }
 
     Supplier<AclOp<?>> createToken(State state, ServerRequest request) {
@@ -159,7 +173,14 @@ public final class AclRequestParser {
                 throw ApiException.rejected("Cannot change expiration time of " + id);
             }
             PolicyTemplates.check(token.grants());
-            return new AclOp.UpdateToken(token.with(t -> t.accessorId = id));
+            return new AclOp.UpdateToken(token.with(t -> {
+                t.accessorId = id;
+                // The command compares the text, but clients format the time in their own way.
+                if (ResolvedToken.expiresAt(t.expirationTime)
+                        .equals(ResolvedToken.expiresAt(current.expirationTime()))) {
+                    t.expirationTime = current.expirationTime();
+                }
+            }));
         };
     }
 
@@ -249,13 +270,7 @@ public final class AclRequestParser {
         if (!ttl.isZero()) {
             throw ApiException.rejected("Token Expiration TTL and Expiration Time cannot both be set");
         }
-        try {
-            return Duration.between(clock.now(), Instant.parse(token.expirationTime()));
-        } catch (DateTimeParseException e) {
-            throw ApiException.badRequest(
-                    "Bad request: Token decoding failed: ExpirationTime \"%s\" is not an RFC 3339 timestamp",
-                    token.expirationTime());
-        }
+        return Duration.between(clock.now(), Instant.parse(token.expirationTime()));
     }
 
     private static void requireBounds(Duration lifetime) {

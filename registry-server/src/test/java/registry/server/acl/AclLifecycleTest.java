@@ -10,6 +10,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -126,6 +127,7 @@ class AclLifecycleTest {
                     PUT token/$token         | {'Local':true}                               | cannot toggle local mode
                     PUT token/$token         | {'AuthMethod':'m'}                           | Cannot change AuthMethod
                     PUT token/$token         | {'ExpirationTime':'2100-01-01T00:00:00Z'}    | Cannot change expiration time
+                    PUT token/$token         | {'ExpirationTime':'soon'}                    | Time "soon" is not an RFC 3339
                     PUT token/$token         | {'ExpirationTTL':'5m'}                       | Cannot change expiration time
                     PUT token/$token         | {'ServiceIdentities':[{'ServiceName':'a b'}]} | invalid
                     PUT role/$role           | {'Name':'r','NodeIdentities':[{'NodeName':'a b','Datacenter':'dc1'}]} | invalid
@@ -214,6 +216,34 @@ class AclLifecycleTest {
 
         send("PUT token/$token", "{}");
         assertThat(resolver.modifyIndex(test.state(), secret)).isGreaterThan(before);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"%s.120Z", "%s.12Z", "%s.120000+00:00", "0001-01-01T00:00:00Z", ""})
+    void updateAcceptsAnySpellingOfTheExpirationTime(String format) {
+        String second = Instant.now().plusSeconds(3600).toString().substring(0, "2026-01-01T00:00:00".length());
+        String body = "{'ExpirationTime':'%s'}";
+        String stored = second + ".120Z";
+        String update = "PUT token/"
+                + send("PUT token", body.formatted(stored)).path("AccessorID").asText();
+
+        JsonNode updated = send(update, body.formatted(format.replace("%s", second)));
+
+        assertThat(updated.path("ExpirationTime").asText()).isEqualTo(stored);
+        assertThatThrownBy(() -> send(update, body.formatted(second + ".121Z")))
+                .hasMessageContaining("Cannot change expiration time");
+    }
+
+    @Test
+    void zeroExpirationTimeIsNotSet() {
+        String body = "{'ExpirationTime':'0001-01-01T00:00:00Z','ExpirationTTL':'%s'}";
+
+        assertThat(send("PUT token", body.formatted("0s")).has("ExpirationTime"))
+                .isFalse();
+        assertThat(send("PUT token/$token", body.formatted("0s")).has("ExpirationTime"))
+                .isFalse();
+        assertThat(send("PUT token", body.formatted("1h")).has("ExpirationTime"))
+                .isTrue();
     }
 
     @Test
