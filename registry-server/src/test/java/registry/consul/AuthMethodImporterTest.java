@@ -33,7 +33,7 @@ class AuthMethodImporterTest {
     private static final String METHOD_ROWS = """
             [{"Name":"nomad","Type":"jwt","MaxTokenTTL":300000000000,"TokenLocality":"local","CreateIndex":5,"ModifyIndex":6,
               "Config":{"JWKSURL":"https://nomad/keys","boundissuer":"nomad","BoundAudiences":["consul.io"],
-                        "ClaimMappings":{"nomad_service":"service"},"ClockSkewLeeway":"10s"}},
+                        "ClaimMappings":{"nomad_service":"service"},"ClockSkewLeeway":"10s","OIDCDiscoveryURL":""}},
              {"Name":"k8s","Type":"kubernetes","Config":{"Host":"https://k8s"}}]
             """;
     private static final String RULE_ROWS = """

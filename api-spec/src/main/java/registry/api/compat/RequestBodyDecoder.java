@@ -61,7 +61,9 @@ public final class RequestBodyDecoder {
             "proxyhttp",
             "proxygrpc",
             "peer",
-            "samenessgroup");
+            "samenessgroup",
+            "oidcdiscoveryurl",
+            "oidcdiscoverycacert");
 
     /** The fields that have not been read yet, by normalized name. */
     private final Map<String, GoValue> unread = new LinkedHashMap<>();

@@ -177,7 +177,7 @@ final class AuthMethodEndpoint {
                 AuthMethodValidator.requireSupportedType(type);
             }
             JsonNode config = body.optional("Config", JsonNode.class);
-            if (config != null && config.has("OIDCDiscoveryURL")) {
+            if (config != null && !config.path("OIDCDiscoveryURL").asText("").isEmpty()) {
                 throw ApiException.rejected(
                         "Invalid Auth Method: OIDCDiscoveryURL is not supported; set JWKSURL to the provider's jwks_uri, and BoundIssuer to its issuer");
             }

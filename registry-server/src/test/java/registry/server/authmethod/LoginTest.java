@@ -382,6 +382,8 @@ final class LoginTest {
                 "not an http",
                 () -> configure(Map.of("JWKSURL", "file:///etc/passwd", "JWTValidationPubKeys", List.of())));
         assertFails("OIDCDiscoveryURL is not supported", () -> configure(Map.of("OIDCDiscoveryURL", "http://a")));
+        assertFails("not supported", () -> configure(Map.of("oidcdiscoveryurl", "http://a")));
+        configure(Map.of("OIDCDiscoveryURL", "", "OIDCDiscoveryCACert", ""));
         assertFails("JWTValidationPubKeys[0]", () -> configure(Map.of("JWTValidationPubKeys", List.of("secret"))));
         assertFails(
                 "2048",
