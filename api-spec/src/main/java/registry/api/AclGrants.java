@@ -17,6 +17,10 @@ public record AclGrants(
         List<TemplatedPolicy> templatedPolicies) {
     public static final AclGrants NONE = new AclGrants(List.of(), List.of(), List.of(), List.of());
 
+    public AclGrants withPolicies(List<Link> newPolicies) {
+        return new AclGrants(newPolicies, serviceIdentities, nodeIdentities, templatedPolicies);
+    }
+
     /** A reference to a policy or role. A request may give either the ID or the name. */
     public record Link(String id, String name) {}
 

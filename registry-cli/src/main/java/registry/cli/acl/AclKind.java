@@ -196,7 +196,10 @@ public enum AclKind {
         var found = new ArrayList<String>();
         for (JsonNode each : agent.getJson(errorPrefix, "/v1/acl/" + plural)) {
             Link other = link(each);
-            if (name.isEmpty() ? other.id().startsWith(id) : other.name().equals(name)) {
+            if (!name.isEmpty() && other.name().equals(name)) {
+                return other.id();
+            }
+            if (name.isEmpty() ? other.id().startsWith(id) : other.name().equalsIgnoreCase(name)) {
                 found.add(other.id());
             }
         }

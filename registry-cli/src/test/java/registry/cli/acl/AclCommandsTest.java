@@ -82,6 +82,21 @@ class AclCommandsTest {
                 .isEqualTo("Error deleting token: no token \"3\"\n");
     }
 
+    @ParameterizedTest
+    @CsvSource({"app, Role \"1\"", "Ops, Role \"2\"", "ops, Role \"3\"", "OPS, more than one role"})
+    void prefersExactNameAndOtherwiseIgnoresCase(String name, String expected) {
+        line.on("GET /v1/acl/roles", 200, """
+                [{"ID":"1","Name":"App"},{"ID":"2","Name":"Ops"},{"ID":"3","Name":"ops"}]
+                """);
+        for (int id = 1; id <= 3; id++) {
+            line.on("DELETE /v1/acl/role/" + id, 200, "true");
+        }
+
+        var result = line.run("acl", "role", "delete", "-name=" + name);
+
+        assertThat(result.out() + result.err()).contains(expected);
+    }
+
     @Test
     void resolvesIdsOfPoliciesAndRolesToAttach() {
         line.on("GET /v1/acl/policies", 200, "[{\"ID\":\"" + ID + "\"},{\"ID\":\"16ff\"}]")

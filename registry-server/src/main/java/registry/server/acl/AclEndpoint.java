@@ -389,8 +389,7 @@ public record AclEndpoint(
     }
 
     private static boolean matchesFilters(ObjectNode token, ServerRequest request) {
-        return listContains(token, "Policies", "ID", request.first("policy"))
-                && listContains(token, "Roles", "ID", request.first("role"));
+        return linksTo(token, "Policies", request.first("policy")) && linksTo(token, "Roles", request.first("role"));
     }
 
     private static boolean matchesService(AclToken token, String service) {
@@ -406,13 +405,9 @@ public record AclEndpoint(
         return token.put("Hash", Sha256.newDigest().digest(Json.write(token)));
     }
 
-    /**
-     * Returns whether any element of the list {@code listName} has the value {@code expected} in {@code field}. Returns
-     * true if {@code expected} is empty.
-     */
-    private static boolean listContains(JsonNode object, String listName, String field, String expected) {
-        return expected.isEmpty()
-                || object.path(listName).findValuesAsText(field).contains(expected);
+    /** Returns whether the list {@code listName} has a link with the given ID. Returns true if the ID is empty. */
+    private static boolean linksTo(JsonNode object, String listName, String id) {
+        return id.isEmpty() || object.path(listName).findValuesAsText("ID").contains(Keys.fold(id));
     }
 
     /** Returns the object, or a 403 "ACL not found" response if the object is null, as Consul 1.9.8 does. */
@@ -500,9 +495,13 @@ public record AclEndpoint(
                         .toList());
     }
 
+    private static <R> @Nullable R find(AclObjects.Kind<R> kind, State state, String id, String name) {
+        return kind.find(state, Keys.fold(id), id.isEmpty() ? kind.storedName(state, name) : "");
+    }
+
     /** Reads a policy by ID, or by name if the ID is empty. */
     private static ReadPlan policy(String id, String name) {
-        return read(AclTables.POLICIES.name(), (state, _) -> orNotFound(AclObjects.POLICY.find(state, id, name)));
+        return read(AclTables.POLICIES.name(), (state, _) -> orNotFound(find(AclObjects.POLICY, state, id, name)));
     }
 
     /** Serves {@code /v1/acl/roles}, optionally filtered by {@code policy}. */
@@ -511,7 +510,7 @@ public record AclEndpoint(
                 AclTables.ROLES.name(),
                 (state, _) -> state.table(AclTables.ROLES).rows().values().stream()
                         .map(role -> AclObjects.toResponseJson(state, role))
-                        .filter(role -> listContains(role, "Policies", "ID", request.first("policy")))
+                        .filter(role -> linksTo(role, "Policies", request.first("policy")))
                         .toList());
     }
 
@@ -520,7 +519,7 @@ public record AclEndpoint(
      */
     private static ReadPlan role(String id, String name) {
         return read(AclTables.ROLES.name(), (state, _) -> {
-            AclRole role = AclObjects.ROLE.find(state, id, name);
+            AclRole role = find(AclObjects.ROLE, state, id, name);
             if (role == null) {
                 throw ApiException.notFound("");
             }

@@ -17,6 +17,7 @@ import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.util.Sha256;
 import registry.server.state.Deterministic;
+import registry.server.state.Keys;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
@@ -28,8 +29,8 @@ import registry.server.state.Tx;
  */
 @Deterministic
 public final class AclObjects {
-    static final Kind<AclPolicy> POLICY = new Kind<>("Policy", "Policies", AclTables.POLICIES, AclPolicy::name);
-    static final Kind<AclRole> ROLE = new Kind<>("Role", "Roles", AclTables.ROLES, AclRole::name);
+    public static final Kind<AclPolicy> POLICY = new Kind<>("Policy", "Policies", AclTables.POLICIES, AclPolicy::name);
+    public static final Kind<AclRole> ROLE = new Kind<>("Role", "Roles", AclTables.ROLES, AclRole::name);
     private static final List<Kind<?>> KINDS = List.of(ROLE, POLICY);
 
     private AclObjects() {}
@@ -40,12 +41,15 @@ public final class AclObjects {
      * @param linksField the JSON field that holds links to objects of this type
      * @param table the table that stores objects of this type; its first secondary index must be keyed by name
      */
-    record Kind<R>(String title, String linksField, TableDef<R> table, Function<R, String> name) {
+    public record Kind<R>(String title, String linksField, TableDef<R> table, Function<R, String> name) {
         String lowercaseTitle() {
             return title.toLowerCase(Locale.ROOT);
         }
 
-        /** Looks up an object by ID, or by name if {@code id} is empty. Returns null if there is no such object. */
+        /**
+         * Looks up an object by its exact ID, or by its exact name if {@code id} is empty. Returns null if there is
+         * none.
+         */
         @Nullable
         R find(StateView state, String id, String objectName) {
             return id.isEmpty()
@@ -53,6 +57,33 @@ public final class AclObjects {
                             .findFirst()
                             .orElse(null)
                     : state.get(table, id);
+        }
+
+        /**
+         * Returns the stored spelling of a name. An exact match wins. Otherwise case is ignored, if exactly one name
+         * matches. Any other name is returned unchanged.
+         *
+         * <p>Commands must not call this method, because they have to apply as they did when they were logged.
+         */
+        public String storedName(StateView state, String given) {
+            if (find(state, "", given) != null) {
+                return given;
+            }
+            List<String> matches = state.table(table).rows().values().stream()
+                    .map(name)
+                    .filter(given::equalsIgnoreCase)
+                    .toList();
+            return matches.size() == 1 ? matches.getFirst() : given;
+        }
+
+        /**
+         * Returns the links of a request with their IDs in lowercase and their {@linkplain #storedName stored names}.
+         */
+        List<AclGrants.Link> normalize(StateView state, List<AclGrants.Link> links) {
+            return links.stream()
+                    .map(link -> new AclGrants.Link(
+                            Keys.fold(link.id()), link.id().isEmpty() ? storedName(state, link.name()) : link.name()))
+                    .toList();
         }
 
         /**
@@ -116,11 +147,7 @@ public final class AclObjects {
     }
 
     static AclGrants resolveLinks(StateView state, AclGrants grants) {
-        return new AclGrants(
-                POLICY.resolveLinks(state, grants.policies()),
-                grants.serviceIdentities(),
-                grants.nodeIdentities(),
-                grants.templatedPolicies());
+        return grants.withPolicies(POLICY.resolveLinks(state, grants.policies()));
     }
 
     /**

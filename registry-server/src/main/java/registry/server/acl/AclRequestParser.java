@@ -155,7 +155,7 @@ public final class AclRequestParser {
             if (lifetime != null) {
                 requireBounds(lifetime);
             }
-            return create(requested.token(), lifetime);
+            return create(normalizeLinks(state, requested.token()), lifetime);
         };
     }
 
@@ -173,7 +173,7 @@ public final class AclRequestParser {
                 throw ApiException.rejected("Cannot change expiration time of " + id);
             }
             PolicyTemplates.check(token.grants());
-            return new AclOp.UpdateToken(token.with(t -> {
+            return new AclOp.UpdateToken(normalizeLinks(state, token).with(t -> {
                 t.accessorId = id;
                 // The command compares the text, but clients format the time in their own way.
                 if (ResolvedToken.expiresAt(t.expirationTime)
@@ -182,6 +182,17 @@ public final class AclRequestParser {
                 }
             }));
         };
+    }
+
+    private static AclToken normalizeLinks(State state, AclToken token) {
+        return token.with(t -> {
+            t.roles = AclObjects.ROLE.normalize(state, token.roles());
+            t.grants = normalizeLinks(state, token.grants());
+        });
+    }
+
+    private static AclGrants normalizeLinks(State state, AclGrants grants) {
+        return grants.withPolicies(AclObjects.POLICY.normalize(state, grants.policies()));
     }
 
     Supplier<AclOp<?>> cloneToken(State state, ServerRequest request) {
@@ -338,7 +349,7 @@ public final class AclRequestParser {
             requireName(ROLE_NAME, "Role", role.name());
             PolicyTemplates.check(role.grants());
             return new AclOp.PutRole(
-                    AclObjects.withoutIndex(role).with(idOf(request), role.grants()),
+                    AclObjects.withoutIndex(role).with(idOf(request), normalizeLinks(state, role.grants())),
                     request.name().isEmpty());
         };
     }

@@ -16,6 +16,7 @@ import registry.api.AclGrants.ServiceIdentity;
 import registry.api.AclGrants.TemplatedPolicy;
 import registry.api.ApiException;
 import registry.common.filter.Filter;
+import registry.server.acl.AclObjects;
 import registry.server.acl.AclTables;
 import registry.server.acl.PolicyTemplates;
 import registry.server.state.StateView;
@@ -124,9 +125,9 @@ final class Bindings {
         switch (rule.bindType()) {
             case "service" -> services.add(new ServiceIdentity(name, List.of()));
             case "node" -> nodes.add(new NodeIdentity(name, datacenter));
-            case "role" -> roles.addAll(linksTo(AclTables.ROLES, name));
+            case "role" -> roles.addAll(linksTo(AclObjects.ROLE, name));
             case "policy" -> {
-                List<Link> links = linksTo(AclTables.POLICIES, name);
+                List<Link> links = linksTo(AclObjects.POLICY, name);
                 // Never grant the global-management policy if its name came from a placeholder. Otherwise a claim value
                 // alone could select that policy. The rule must spell out the name.
                 if (!name.equals(rule.bindName())) {
@@ -142,10 +143,11 @@ final class Bindings {
         }
     }
 
-    private <R> List<Link> linksTo(TableDef<R> table, String name) {
+    private <R> List<Link> linksTo(AclObjects.Kind<R> kind, String name) {
+        TableDef<R> table = kind.table();
         List<Link> links = new ArrayList<>();
         for (String id : state.table(table)
-                .group(table.secondaryIndexes().getFirst(), name)
+                .group(table.secondaryIndexes().getFirst(), kind.storedName(state, name))
                 .keySet()) {
             links.add(new Link(id, ""));
         }

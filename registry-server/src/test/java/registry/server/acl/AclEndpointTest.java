@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.UUID;
 import java.util.concurrent.CompletionException;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.AclGrants;
 import registry.api.AclGrants.Link;
@@ -285,6 +287,43 @@ final class AclEndpointTest {
         assertThat(updated.path("ExpirationTime").asText()).isEqualTo(time);
         assertThat(token.path("CreateIndex").asLong()).isLessThan(90_000);
         assertThat(updated.path("CreateIndex")).isEqualTo(token.path("CreateIndex"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"policy, Policies", "role, Roles"})
+    void prefersExactNameAndOtherwiseIgnoresCase(String kind, String links) {
+        Function<String, String> linked =
+                name -> write("PUT /v1/acl/token", "", Map.of(links, List.of(Map.of("Name", name))))
+                        .at("/" + links + "/0/Name")
+                        .asText();
+        Function<String, String> read = name -> test.text("GET /v1/acl/" + kind + "/name/", name, "token=root");
+        write("PUT /v1/acl/" + kind, "", Map.of("Name", "Ops"));
+
+        assertThat(linked.apply("ops")).isEqualTo("Ops");
+        assertThat(read.apply("OPS")).contains("\"Ops\"");
+
+        write("PUT /v1/acl/" + kind, "", Map.of("Name", "ops"));
+
+        for (String name : List.of("Ops", "ops")) {
+            assertThat(linked.apply(name)).isEqualTo(name);
+            assertThat(read.apply(name)).contains('"' + name + '"');
+        }
+        assertRejected("No such ACL " + kind, () -> linked.apply("OPS"));
+    }
+
+    @Test
+    void linksReadsAndUpdatesIgnoreCase() {
+        String id = policy("App", READ_APP).path("ID").asText().toUpperCase(Locale.ROOT);
+
+        assertThat(role("r", policies("app")).at("/Policies/0/Name").asText()).isEqualTo("App");
+        JsonNode token =
+                create(token("linked", new AclGrants(List.of(new Link(id, "")), List.of(), List.of(), List.of())));
+        assertThat(descriptions("policy=" + id)).containsExactly("linked");
+        assertThat(test.text("GET /v1/acl/policy/", id, "token=root")).contains("App");
+        assertThat(update(token, token("", policies("APP")))
+                        .at("/Policies/0/Name")
+                        .asText())
+                .isEqualTo("App");
     }
 
     @Test

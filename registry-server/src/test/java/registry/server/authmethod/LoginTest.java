@@ -34,6 +34,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.AclGrants;
 import registry.api.AclToken;
 import registry.api.ApiException;
@@ -250,6 +252,20 @@ final class LoginTest {
         assertThat(token.path("Policies").findValuesAsText("Name")).containsExactly("readers");
         assertThat(token.findValuesAsText("NodeName")).containsExactly("web-1");
         assertThat(canWriteService(token, "ops")).isTrue();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"policy, Policies", "role, Roles"})
+    void bindsExactNameOrTheOnlyOneThatDiffersInCase(String type, String links) {
+        rule(type, "${value.team}", "");
+        String jwt = TRUSTED.sign(claims("org", Map.of("team", "Ops")));
+
+        admin("PUT /v1/acl/" + type, "", Map.of("Name", "Ops"));
+        assertThat(login(jwt).path(links).findValuesAsText("Name")).containsExactly("Ops");
+        admin("PUT /v1/acl/" + type, "", Map.of("Name", "OPS"));
+        assertThat(login(jwt).path(links)).isEmpty();
+        admin("PUT /v1/acl/" + type, "", Map.of("Name", "ops"));
+        assertThat(login(jwt).path(links).findValuesAsText("Name")).containsExactly("ops");
     }
 
     @Test
