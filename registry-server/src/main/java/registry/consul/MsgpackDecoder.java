@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.Set;
 import org.msgpack.core.ExtensionTypeHeader;
 import org.msgpack.core.MessageFormat;
 import org.msgpack.core.MessageUnpacker;
@@ -15,12 +16,18 @@ import org.msgpack.core.MessageUnpacker;
  *
  * <p>Consul encodes strings and byte arrays in the same format, so the decoder has to infer the type. The value of a KV
  * entry is always decoded as a byte array. Other data is decoded as a string if it is valid UTF-8, and as a byte array
- * if it is not.
+ * if it is not, except in {@link #FREE_TEXT_FIELDS}.
  */
 final class MsgpackDecoder {
     private static final int MAX_DEPTH = 64;
     private static final int MAX_BYTES = 64 << 20;
     private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
+
+    /**
+     * The fields of a check in which invalid UTF-8 is replaced. Consul truncates an output in the middle of a
+     * character, and takes the notes of maintenance mode from a URL.
+     */
+    private static final Set<String> FREE_TEXT_FIELDS = Set.of("Output", "Notes");
 
     private MsgpackDecoder() {}
 
@@ -81,8 +88,13 @@ final class MsgpackDecoder {
         ObjectNode map = JSON.objectNode();
         for (int remaining = in.unpackMapHeader(); remaining > 0; remaining--) {
             String name = new String(bytes(in), StandardCharsets.UTF_8);
-            boolean value = isKvEntry && name.equals("Value") && in.getNextFormat() != MessageFormat.NIL;
-            map.set(name, value ? JSON.binaryNode(bytes(in)) : read(in, name.equals("DirEnt"), depth + 1));
+            boolean isBytes = isKvEntry && name.equals("Value") && in.getNextFormat() != MessageFormat.NIL;
+            JsonNode value = isBytes ? JSON.binaryNode(bytes(in)) : read(in, name.equals("DirEnt"), depth + 1);
+            if (value.isBinary() && FREE_TEXT_FIELDS.contains(name)) {
+                map.put(name, new String(value.binaryValue(), StandardCharsets.UTF_8));
+            } else {
+                map.set(name, value);
+            }
         }
         return map;
     }

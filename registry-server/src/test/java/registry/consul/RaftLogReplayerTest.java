@@ -77,6 +77,18 @@ class RaftLogReplayerTest {
                 .containsExactly("");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"Output", "Notes"})
+    void importsCheckWithInvalidUtf8(String field) throws IOException {
+        var check = Map.of("Node", "n", "CheckID", "c", "Status", "critical", field, new byte[] {(byte) 0xa9, 'x'});
+        replay(MessageType.REGISTER, Map.of("Node", "n", "Address", "10.0.0.1", "Check", check));
+
+        assertThat(CatalogTable.checksOn(replayer.state(), "n"))
+                .extracting(imported -> imported.output() + imported.notes())
+                .containsExactly("\uFFFDx");
+        assertThat(skipped).isEmpty();
+    }
+
     /** A restore keeps the time between the state's time and each deadline. */
     @Test
     void leavesSessionsAndTokensTheirWholeRemainingTime() throws IOException {
