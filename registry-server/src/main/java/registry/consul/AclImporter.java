@@ -22,6 +22,7 @@ import registry.api.AclRole;
 import registry.api.AclToken;
 import registry.api.ApiException;
 import registry.api.json.Json;
+import registry.common.acl.Authorizer;
 import registry.common.acl.PolicyParser;
 import registry.common.acl.Rule;
 import registry.common.util.ByteArrays;
@@ -39,6 +40,8 @@ import registry.server.state.State;
 final class AclImporter {
     /** The number of seconds between Go's zero time, which is the start of year 1, and the Unix epoch. */
     private static final long SECONDS_TO_1970 = 62_135_596_800L;
+
+    private static final String LEGACY_POLICY_PREFIX = "legacy-";
 
     private AclImporter() {}
 
@@ -127,6 +130,13 @@ final class AclImporter {
 
     private static Op<?> token(ObjectNode row) throws IOException {
         var ops = new ArrayList<Op<?>>();
+        if (row.path("AccessorID").asText("").isEmpty()) {
+            // Consul's leader has not upgraded this legacy token yet. Assign an ID as it would.
+            boolean isAnonymous = row.path("SecretID").asText().equals("anonymous");
+            row.put(
+                    "AccessorID",
+                    isAnonymous ? Authorizer.ANONYMOUS : UUID.randomUUID().toString());
+        }
         ArrayNode policies = row.path("Policies") instanceof ArrayNode given ? given : row.putArray("Policies");
         if (policies.isEmpty() && row.path("Type").asText("").equals("management")) {
             policies.addObject().put("ID", AclTables.MANAGEMENT);
@@ -142,10 +152,11 @@ final class AclImporter {
         row.put("ExpirationTime", expiration.equals(Json.ZERO_TIME.toString()) ? "" : expiration);
         AclToken token = ConsulStructMapper.record(row, AclToken.class);
         ops.add(tx -> {
-            // A snapshot can contain a legacy token from before it received its AccessorID.
+            // The upgrade of a legacy token replaces the AccessorID that was assigned above.
             AclToken previous = AclTables.bySecret(tx, token.secretId());
-            if (previous != null && previous.accessorId().isEmpty()) {
+            if (previous != null && !AclTables.key(previous).equals(AclTables.key(token))) {
                 tx.delete(AclTables.TOKENS, AclTables.key(previous));
+                tx.delete(AclTables.POLICIES, legacyPolicyId(previous.accessorId()));
             }
             return AclTables.put(tx, token, 0);
         });
@@ -183,9 +194,6 @@ final class AclImporter {
 
     /** Converts the rules of a legacy token, from before Consul 1.4, to a policy. */
     private static AclPolicy legacyPolicy(String accessorId, String rules) throws IOException {
-        String name = "legacy-" + accessorId;
-        String id =
-                UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8)).toString();
         List<Rule> parsed;
         try {
             parsed = PolicyParser.parseLegacy(rules);
@@ -193,7 +201,12 @@ final class AclImporter {
             throw new IOException("token " + accessorId + ": " + e.text(), e);
         }
         String prefixes = parsed.stream().map(Rule::toString).collect(Collectors.joining("\n"));
-        return AclPolicy.of(id, name, "", prefixes);
+        return AclPolicy.of(legacyPolicyId(accessorId), LEGACY_POLICY_PREFIX + accessorId, "", prefixes);
+    }
+
+    private static String legacyPolicyId(String accessorId) {
+        return UUID.nameUUIDFromBytes((LEGACY_POLICY_PREFIX + accessorId).getBytes(StandardCharsets.UTF_8))
+                .toString();
     }
 
     /**

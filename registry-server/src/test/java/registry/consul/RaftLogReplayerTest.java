@@ -172,6 +172,30 @@ class RaftLogReplayerTest {
         assertThat(AclTables.tokens(replayer.state())).isEmpty();
     }
 
+    @Test
+    void importsLegacyTokensWithoutAccessorId() throws IOException {
+        List<String> secrets = List.of("first", "second", "upgraded", "anonymous");
+        for (String secret : secrets) {
+            String rules = "key \"%s\" { policy = \"write\" }".formatted(secret);
+            var rowOfSnapshot = Map.of("AccessorID", "", "SecretID", secret, "Type", "client", "Rules", rules);
+            replay(MessageType.ACL_TOKEN, Map.of("Tokens", List.of(rowOfSnapshot)));
+        }
+        replayUpgrade("id-upgraded", "upgraded", 3);
+
+        State state = replayer.state();
+        var resolver = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), Clock.SYSTEM);
+        Map.of("first", "first", "second", "second", "", "anonymous")
+                .forEach((secret, key) -> assertThat(secrets)
+                        .filteredOn(
+                                each -> resolver.resolve(state, secret).allows(Permission.write(Resource.KEY, each)))
+                        .containsExactly(key));
+        assertThat(AclTables.tokens(state))
+                .extracting(AclToken::accessorId)
+                .hasSize(4)
+                .contains("id-upgraded");
+        assertThat(state.table(AclTables.POLICIES).rows()).hasSize(3);
+    }
+
     private void replayUpgrade(String id, String secret, long modifyIndex) throws IOException {
         var token = Map.of("AccessorID", id, "SecretID", secret, "ModifyIndex", modifyIndex);
         replay(MessageType.ACL_TOKEN, Map.of("CAS", true, "Tokens", List.of(token)));
