@@ -30,6 +30,7 @@ import registry.server.acl.AclOp;
 import registry.server.acl.AclTables;
 import registry.server.acl.StoredToken;
 import registry.server.authmethod.AuthMethodOp;
+import registry.server.state.Keys;
 import registry.server.state.Op;
 import registry.server.state.State;
 
@@ -51,13 +52,13 @@ final class AclImporter {
             case ACL_TOKEN -> rows(type, request.path("Tokens"));
             case ACL_POLICY -> rows(type, request.path("Policies"));
             case ACL_ROLE -> rows(type, request.path("Roles"));
-            case ACL_TOKEN_DELETE -> new AclOp.DeleteTokens(strings(request.path("TokenIDs")));
+            case ACL_TOKEN_DELETE -> new AclOp.DeleteTokens(keys(request.path("TokenIDs")));
             case ACL_AUTH_METHOD_DELETE ->
-                deleteEach(strings(request.path("AuthMethodNames")), AuthMethodOp.DeleteMethod::new);
+                deleteEach(keys(request.path("AuthMethodNames")), AuthMethodOp.DeleteMethod::new);
             case ACL_BINDING_RULE_DELETE ->
-                deleteEach(strings(request.path("BindingRuleIDs")), AuthMethodOp.DeleteRule::new);
-            case ACL_POLICY_DELETE -> deleteEach(strings(request.path("PolicyIDs")), AclOp.DeletePolicy::new);
-            case null, default -> deleteEach(strings(request.path("RoleIDs")), AclOp.DeleteRole::new);
+                deleteEach(keys(request.path("BindingRuleIDs")), AuthMethodOp.DeleteRule::new);
+            case ACL_POLICY_DELETE -> deleteEach(keys(request.path("PolicyIDs")), AclOp.DeletePolicy::new);
+            case null, default -> deleteEach(keys(request.path("RoleIDs")), AclOp.DeleteRole::new);
         };
     }
 
@@ -107,6 +108,11 @@ final class AclImporter {
             // Discard Consul's hash, which is in a binary format. The registry computes a new hash
             // when it stores the object.
             row.remove("Hash");
+            // Consul ignores the case of IDs, and stores them as the client wrote them.
+            for (JsonNode objectOrLink : row.findParents("ID")) {
+                ((ObjectNode) objectOrLink)
+                        .put("ID", Keys.fold(objectOrLink.path("ID").asText("")));
+            }
             // The Eclipse compiler rejects this switch as a method argument.
             Op<?> op = switch (type) {
                 case ACL_TOKEN -> token(row);
@@ -229,10 +235,11 @@ final class AclImporter {
         return ByteArrays.of((byte) 1, instant.getEpochSecond() + SECONDS_TO_1970, instant.getNano(), (short) 0);
     }
 
-    private static List<String> strings(JsonNode list) throws JsonProcessingException {
+    /** Returns the IDs or names in a deletion, in lowercase. */
+    private static List<String> keys(JsonNode list) throws JsonProcessingException {
         var texts = new ArrayList<String>();
         for (JsonNode each : list) {
-            texts.add(ConsulStructMapper.record(each, String.class));
+            texts.add(Keys.fold(ConsulStructMapper.record(each, String.class)));
         }
         return List.copyOf(texts);
     }

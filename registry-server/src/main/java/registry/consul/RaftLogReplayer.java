@@ -31,6 +31,7 @@ import registry.server.kv.KvTable;
 import registry.server.preparedquery.QueryOp;
 import registry.server.session.SessionOp;
 import registry.server.session.SessionTable;
+import registry.server.state.Keys;
 import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.Tx;
@@ -201,14 +202,14 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     private Op<?> session(JsonNode request) throws IOException {
         Session session = ConsulStructMapper.session(request.path("Session"));
         return request.path("Op").asText().equals("destroy")
-                ? new SessionOp.Destroy(session.id())
+                ? new SessionOp.Destroy(Keys.fold(session.id()))
                 : new SessionOp.Create(session, ConsulStructMapper.graceMillis(session));
     }
 
     private static Op<?> query(JsonNode request) throws IOException {
         PreparedQuery query = ConsulStructMapper.record(request.path("Query"), PreparedQuery.class);
         return switch (request.path("Op").asText()) {
-            case "delete" -> new QueryOp.Delete(query.id());
+            case "delete" -> new QueryOp.Delete(Keys.fold(query.id()));
             case "update" -> new QueryOp.Update(query);
             default -> new QueryOp.Create(query);
         };

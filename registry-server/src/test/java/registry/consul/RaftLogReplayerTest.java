@@ -23,6 +23,7 @@ import registry.server.acl.AclTables;
 import registry.server.acl.StateTokenResolver;
 import registry.server.catalog.CatalogTable;
 import registry.server.kv.KvTable;
+import registry.server.preparedquery.QueryTable;
 import registry.server.session.SessionEndpoint;
 import registry.server.session.SessionTable;
 import registry.server.state.State;
@@ -194,6 +195,35 @@ class RaftLogReplayerTest {
                 .hasSize(4)
                 .contains("id-upgraded");
         assertThat(state.table(AclTables.POLICIES).rows()).hasSize(3);
+    }
+
+    @Test
+    void ignoresCaseOfIds() throws IOException {
+        var role = Map.of("ID", "R", "Name", "role", "Policies", List.of(Map.of("ID", "P")));
+        var kept = Map.of("AccessorID", "a", "SecretID", "kept", "Roles", List.of(Map.of("ID", "R")));
+        var revoked = Map.of("AccessorID", "B", "SecretID", "revoked");
+        var policy = Map.of("ID", "p", "Name", "admin", "Rules", "acl = \"write\"");
+        replay(MessageType.ACL_POLICY, Map.of("Policies", List.of(policy, Map.of("ID", "q", "Name", "deleted"))));
+        replay(MessageType.ACL_ROLE, Map.of("Roles", List.of(role)));
+        replay(MessageType.ACL_TOKEN, Map.of("Tokens", List.of(kept, revoked)));
+        replay(MessageType.ACL_TOKEN_DELETE, Map.of("TokenIDs", List.of("B")));
+        replay(MessageType.ACL_POLICY_DELETE, Map.of("PolicyIDs", List.of("Q")));
+        replayLockByAgent("n", "s");
+        replay(MessageType.SESSION, Map.of("Op", "destroy", "Session", Map.of("ID", "S")));
+        replay(
+                MessageType.PREPARED_QUERY,
+                Map.of("Op", "create", "Query", Map.of("ID", "q", "Service", Map.of("Service", "web"))));
+        assertThat(replayer.state().table(QueryTable.QUERIES).rows()).hasSize(1);
+        replay(MessageType.PREPARED_QUERY, Map.of("Op", "delete", "Query", Map.of("ID", "Q")));
+
+        State state = replayer.state();
+        assertThat(AclTables.tokens(state)).extracting(AclToken::secretId).containsExactly("kept");
+        assertThat(state.table(AclTables.POLICIES).rows()).containsOnlyKeys("p");
+        assertThat(state.table(SessionTable.SESSIONS).rows()).isEmpty();
+        assertThat(state.table(QueryTable.QUERIES).rows()).isEmpty();
+        var resolver = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), Clock.SYSTEM);
+        assertThat(resolver.resolve(state, "kept").allows(Permission.write(Resource.ACL, "")))
+                .isTrue();
     }
 
     private void replayUpgrade(String id, String secret, long modifyIndex) throws IOException {
