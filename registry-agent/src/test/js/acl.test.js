@@ -39,7 +39,7 @@ test('grantsOf lists every source of permissions, including inherited ones', () 
         Policies: [{Name: 'kv'}],
         ServiceIdentities: [{ServiceName: 'web', Datacenters: ['dc1', 'dc2']}],
         NodeIdentities: [{NodeName: 'n1', Datacenter: 'dc1'}],
-        TemplatedPolicies: [{TemplateName: 'builtin/service', TemplateVariables: {Name: 'api'}}],
+        TemplatedPolicies: [{TemplateName: 'builtin/service', TemplateVariables: {name: 'api'}}],
     };
     assert.deepEqual(grantsOf(token, [{ID: 'r1', Name: 'ops', Policies: [{Name: 'admin'}]}]), [
         ['Role', 'ops (admin)'],

@@ -3272,7 +3272,7 @@ paths:
             schema:
               type: object
               properties:
-                Name: {type: string, description: The name of the service or node.}
+                name: {type: string, description: The name of the service or node.}
       responses:
         '200':
           description: Success.
@@ -3973,7 +3973,7 @@ components:
           TemplateVariables:
             type: object
             properties:
-              Name: {type: string, description: 'The service or node name. For `builtin/registry-haproxy`, the node on which the token may write sessions.'}
+              name: {type: string, description: 'The service or node name. For `builtin/registry-haproxy`, the node on which the token may write sessions.'}
           Datacenters:
             type: array
             items: {type: string}
@@ -4057,7 +4057,7 @@ components:
           type: object
           description: Variables of a templated policy. Their values can contain the same placeholders as `BindName`.
           properties:
-            Name: {type: string}
+            name: {type: string}
         CreateIndex: {type: integer, description: Raft index at which the object was created.}
         ModifyIndex: {type: integer, description: Raft index of the object's last change.}
     AclLogin:

@@ -1,5 +1,6 @@
 package registry.api;
 
+import com.fasterxml.jackson.annotation.JsonAlias;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.List;
@@ -51,6 +52,10 @@ public record AclGrants(
 
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> datacenters) {}
 
-    /** The values that are substituted into a policy template. */
-    public record Variables(String name) {}
+    /**
+     * The values that are substituted into a policy template.
+     *
+     * @param name spelled {@code Name} in stored and replicated data, and {@code name} in API responses
+     */
+    public record Variables(@JsonAlias("name") String name) {}
 }

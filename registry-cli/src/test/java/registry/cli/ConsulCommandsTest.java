@@ -115,6 +115,18 @@ class ConsulCommandsTest {
         assertThat(line.requests().getLast()).contains(json("'TemplatedPolicies':[" + expected + "]"));
     }
 
+    @Test
+    void readsTemplateVariableInLowercase() {
+        String role = json("{'Name':'r','TemplatedPolicies':[" + WEB.replace("'Name'", "'name'") + "]}");
+        line.on("GET /v1/acl/role/" + ID, 200, role).on("PUT /v1/acl/role/" + ID, 200, role);
+
+        var result = line.run(
+                "acl", "role", "update", "-id=" + ID, "-append-templated-policy=builtin/service", "-var=name:web");
+
+        assertThat(line.requests().getLast()).containsOnlyOnce("builtin/service");
+        assertThat(result.out()).contains("Name: web");
+    }
+
     @ParameterizedTest
     @ValueSource(
             strings = {

@@ -63,16 +63,16 @@ final class OpenApiIT {
             aclPolicyCreate | 200 | | {"Name":"sample","Rules":"operator = \\"read\\"","Datacenters":["dc1"]} | policy=ID
             aclPolicyUpdate | 200 | | {"Name":"sample","Rules":"operator = \\"write\\""} |
             aclRoleCreate | 200 | | {"Name":"sample"} | role=ID
-            aclRoleUpdate | 200 | | {"Name":"sample","Policies":[{"Name":"sample"}],"TemplatedPolicies":[{"TemplateName":"builtin/dns"}]} |
+            aclRoleUpdate | 200 | | {"Name":"sample","Policies":[{"Name":"sample"}],"TemplatedPolicies":[{"TemplateName":"builtin/node","TemplateVariables":{"name":"n1"}}]} |
             aclTokenCreate | 200 | | {"ExpirationTTL":"1h"} | accessor=AccessorID
             aclTokenUpdate | 200 | | {"Roles":[{"Name":"sample"}],"ServiceIdentities":[{"ServiceName":"web"}],"NodeIdentities":[{"NodeName":"n1","Datacenter":"dc1"}]} |
             aclTokenClone | 200 | | {"Description":"clone"} |
             aclAuthMethodCreate | 200 | | {"Name":"sample","Type":"jwt","Config":{"JWKSURL":"http://127.0.0.1:1/"}} |
             aclAuthMethodUpdate | 200 | | {"MaxTokenTTL":"1h","TokenLocality":"local","Config":{"JWKSURL":"http://127.0.0.1:1/","BoundAudiences":["a"],"ClaimMappings":{"sub":"sub"},"ClockSkewLeeway":"5s"}} |
             aclBindingRuleCreate | 200 | | {"AuthMethod":"sample","BindType":"service","BindName":"web"} | binding-rule=ID
-            aclBindingRuleUpdate | 200 | | {"BindType":"templated-policy","BindName":"builtin/service","BindVars":{"Name":"web"}} |
+            aclBindingRuleUpdate | 200 | | {"BindType":"templated-policy","BindName":"builtin/service","BindVars":{"name":"web"}} |
             aclLogin | 403 | | {"AuthMethod":"sample","BearerToken":"invalid","Meta":{"a":"b"}} |
-            aclTemplatedPolicyPreview | 200 | | {"Name":"web"} |
+            aclTemplatedPolicyPreview | 200 | | {"name":"web"} |
             aclAuthorize | 200 | | [{"Resource":"key","Segment":"k","Access":"read"}] |
             """;
 

@@ -147,7 +147,7 @@ public enum AclKind {
         if ((merges || this == TOKEN) && !TemplatedPolicies.replacesExisting(flags)) {
             for (JsonNode policy : existing.path("TemplatedPolicies")) {
                 ArrayNode all = body.withArray("TemplatedPolicies");
-                if (all.valueStream().noneMatch(policy::equals)) {
+                if (!List.of(decode(all, TemplatedPolicy[].class)).contains(decode(policy, TemplatedPolicy.class))) {
                     all.add(policy);
                 }
             }

@@ -216,7 +216,8 @@ public record AclEndpoint(
 
     /** Proposes a command and returns the stored object, or {@code true} for a deletion. */
     private JsonNode propose(AclOp<?> op) {
-        return Json.tree(proposer.propose(op).toString().getBytes(StandardCharsets.UTF_8));
+        return AclObjects.withApiSpelling(
+                Json.tree(proposer.propose(op).toString().getBytes(StandardCharsets.UTF_8)));
     }
 
     /** Creates the first management token. The response repeats the secret in the legacy field {@code ID}. */

@@ -150,11 +150,28 @@ public final class AclObjects {
         return grants.withPolicies(POLICY.resolveLinks(state, grants.policies()));
     }
 
-    /**
-     * Returns the JSON of an object for a response. Adds the current name to each link and omits links to deleted
-     * objects.
-     */
+    /** Returns the JSON of an object for a response. */
     public static ObjectNode toResponseJson(StateView state, Object object) {
+        return withApiSpelling(withLinkNames(state, object));
+    }
+
+    /**
+     * Changes the stored spelling of {@link AclGrants.Variables} to the API's, in place. The result of a command needs
+     * this too, because results are stored for retries.
+     */
+    public static <T extends JsonNode> T withApiSpelling(T json) {
+        for (String field : List.of("TemplateVariables", "BindVars")) {
+            for (JsonNode value : json.findValues(field)) {
+                if (value instanceof ObjectNode variables && variables.has("Name")) {
+                    variables.set("name", variables.remove("Name"));
+                }
+            }
+        }
+        return json;
+    }
+
+    /** Returns the JSON of an object with the current name in each link, and without links to deleted objects. */
+    static ObjectNode withLinkNames(StateView state, Object object) {
         ObjectNode json = Json.mapper().valueToTree(object);
         for (Kind<?> kind : KINDS) {
             ArrayNode links = json.arrayNode();

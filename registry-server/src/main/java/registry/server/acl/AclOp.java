@@ -277,7 +277,7 @@ public sealed interface AclOp<T> extends Op<T> {
     }
 
     private static String toJson(Tx tx, Object object) {
-        byte[] json = Json.write(AclObjects.toResponseJson(tx, object));
+        byte[] json = Json.write(AclObjects.withLinkNames(tx, object));
         return new String(json, StandardCharsets.UTF_8);
     }
 }

@@ -61,9 +61,9 @@ public final class PolicyTemplates {
     public static SortedMap<String, AclPolicyTemplate> all() {
         var all = new TreeMap<String, AclPolicyTemplate>();
         FIXED_TEMPLATES.keySet().forEach(name -> all.put(name, template(name, "", "")));
-        String schema = "{\"type\":\"object\",\"properties\":{\"Name\":{\"type\":\"string\"}},\"required\":[%s]}";
+        String schema = "{\"type\":\"object\",\"properties\":{\"name\":{\"type\":\"string\"}},\"required\":[%s]}";
         for (String name : List.of(SERVICE, NODE, HAPROXY)) {
-            String required = name.equals(HAPROXY) ? "" : "\"Name\"";
+            String required = name.equals(HAPROXY) ? "" : "\"name\"";
             all.put(name, template(name, schema.formatted(required), "{{.Name}}"));
         }
         return all;

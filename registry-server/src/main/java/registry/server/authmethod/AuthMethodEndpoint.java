@@ -5,6 +5,7 @@ import static registry.server.authmethod.AuthMethodTables.RULES;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.Collection;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -19,6 +20,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
 import registry.server.acl.AclFeature;
+import registry.server.acl.AclObjects;
 import registry.server.acl.AclRequestParser;
 import registry.server.acl.AclTables;
 import registry.server.feature.ServerContext;
@@ -42,10 +44,7 @@ final class AuthMethodEndpoint {
             change("PUT", "/v1/acl/auth-method/", AuthMethodEndpoint::putMethod),
             change("DELETE", "/v1/acl/auth-method/", AuthMethodEndpoint::deleteMethod),
             query("/v1/acl/binding-rules", RULES, (state, _, request) -> listRules(state, request), "authmethod"),
-            query(
-                    "/v1/acl/binding-rule/",
-                    RULES,
-                    (state, _, request) -> found(AuthMethodTables.rule(state, request.name()), "binding rule")),
+            query("/v1/acl/binding-rule/", RULES, (state, _, request) -> readRule(state, request)),
             change("PUT", "/v1/acl/binding-rule", AuthMethodEndpoint::putRule),
             change("PUT", "/v1/acl/binding-rule/", AuthMethodEndpoint::putRule),
             change("DELETE", "/v1/acl/binding-rule/", AuthMethodEndpoint::deleteRule),
@@ -143,11 +142,20 @@ final class AuthMethodEndpoint {
                 .toList();
     }
 
-    private static List<BindingRule> listRules(State state, ServerRequest request) {
+    private static Object readRule(State state, ServerRequest request) {
+        BindingRule rule = AuthMethodTables.rule(state, request.name());
+        return found(rule == null ? null : toResponseJson(rule), "binding rule");
+    }
+
+    private static List<JsonNode> listRules(State state, ServerRequest request) {
         String method = request.first("authmethod");
-        return method.isEmpty()
-                ? List.copyOf(state.table(RULES).rows().values())
-                : AuthMethodTables.rulesOf(state, method);
+        Collection<BindingRule> rules =
+                method.isEmpty() ? state.table(RULES).rows().values() : AuthMethodTables.rulesOf(state, method);
+        return rules.stream().map(AuthMethodEndpoint::toResponseJson).toList();
+    }
+
+    private static JsonNode toResponseJson(BindingRule rule) {
+        return AclObjects.withApiSpelling(Json.mapper().<JsonNode>valueToTree(rule));
     }
 
     private AuthMethod putMethod(State state, ServerRequest request) {
@@ -197,7 +205,7 @@ final class AuthMethodEndpoint {
         return isUnknown || server.requestProposer().propose(new AuthMethodOp.DeleteMethod(name));
     }
 
-    private BindingRule putRule(State state, ServerRequest request) {
+    private JsonNode putRule(State state, ServerRequest request) {
         BindingRule given = RequestBodyDecoder.read(request.body(), body -> body.record(BindingRule.class));
         boolean create = request.name().isEmpty();
         if (!given.id().isEmpty() && !given.id().equalsIgnoreCase(request.name())) {
@@ -214,7 +222,7 @@ final class AuthMethodEndpoint {
             throw AuthMethodOp.PutRule.unknownMethod(rule.authMethod());
         }
         Bindings.validate(state, server.config().datacenter(), rule, method.config());
-        return server.requestProposer().propose(new AuthMethodOp.PutRule(rule, create));
+        return toResponseJson(server.requestProposer().propose(new AuthMethodOp.PutRule(rule, create)));
     }
 
     private static BindingRule replacement(State state, String id, BindingRule given) {

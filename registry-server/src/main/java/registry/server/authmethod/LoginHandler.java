@@ -18,6 +18,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
 import registry.rpc.WriteContext;
 import registry.server.acl.AclFeature;
+import registry.server.acl.AclObjects;
 import registry.server.acl.AclOp;
 import registry.server.acl.AclReplicator;
 import registry.server.acl.AclTables;
@@ -75,7 +76,7 @@ final class LoginHandler {
             op.requireAllowed(current);
         }
         JsonNode token = Json.tree(server.requestProposer().propose(op).getBytes(UTF_8));
-        return ApiResponse.json(request, token);
+        return ApiResponse.json(request, AclObjects.withApiSpelling(token));
     }
 
     ApiResponse logout(State state, ServerRequest request) throws InterruptedException {

@@ -429,6 +429,26 @@ final class AclEndpointTest {
         assertThat(descriptions("servicename=web")).containsExactly("builtin/service");
     }
 
+    @ParameterizedTest
+    @CsvSource({"token, AccessorID, name", "token, AccessorID, Name", "role, ID, name", "role, ID, Name"})
+    void templateVariableIsLowercaseOnlyInResponses(String kind, String idField, String requested) {
+        var templated = List.of(Map.of("TemplateName", "builtin/node", "TemplateVariables", Map.of(requested, "n")));
+        var body = Map.of(kind.equals("role") ? "Name" : "Description", "x", "TemplatedPolicies", templated);
+        String path = "/v1/acl/" + kind;
+
+        JsonNode created = write("PUT " + path, "", body);
+
+        String id = created.path(idField).asText();
+        assertThat(List.of(
+                        created.toString(),
+                        write("PUT " + path + "/", id, body).toString(),
+                        test.text("GET " + path + "/", id, "token=root"),
+                        test.text("GET " + path + "s", "", "token=root")))
+                .allSatisfy(response -> assertThat(response).contains("\"TemplateVariables\":{\"name\":\"n\"}"));
+        assertThat(test.text(AclEndpoint.REPLICATION_SOURCE.name(), "", "known=0", "token=root"))
+                .contains("\"TemplateVariables\":{\"Name\":\"n\"}");
+    }
+
     @Test
     void previewsTemplatedPolicy() {
         String route = "POST /v1/acl/templated-policy/preview/";

@@ -257,7 +257,7 @@ class AclLifecycleTest {
         JsonNode templates = send("GET templated-policies", "{}");
 
         assertThat(templates.has("builtin/dns")).isTrue();
-        assertThat(templates.at("/builtin~1service/Schema").asText()).endsWith("[\"Name\"]}");
+        assertThat(templates.at("/builtin~1service/Schema").asText()).endsWith("[\"name\"]}");
         assertThat(templates.at("/builtin~1registry-haproxy/Schema").asText()).endsWith("[]}");
     }
 

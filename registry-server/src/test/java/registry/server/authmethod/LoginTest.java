@@ -269,6 +269,18 @@ final class LoginTest {
     }
 
     @Test
+    void responsesSpellTemplateVariableInLowercase() {
+        var body = Map.of("BindType", "templated-policy", "BindName", "builtin/node", "BindVars", Map.of("Name", "n"));
+
+        assertThat(List.of(
+                        admin("PUT /v1/acl/binding-rule/", ruleId, body),
+                        read("binding-rule/", ruleId),
+                        read("binding-rules", ""),
+                        login(TRUSTED.sign(claims()))))
+                .allSatisfy(response -> assertThat(response.toString()).contains(":{\"name\":\"n\"}"));
+    }
+
+    @Test
     void claimWithoutElementsIsEmpty() {
         rule("node", "member", "list.groups is not empty");
         rule("node", "guest", "list.groups is empty");

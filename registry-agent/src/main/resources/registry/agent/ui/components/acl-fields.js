@@ -168,9 +168,9 @@ function TemplatedPolicyRow({draft, update}) {
         <//>
         ${schema && html`
             <${Field} label="Name">
-                <${TextInput} name="variable" required=${schema.required.includes('Name')}
-                    value=${draft.TemplateVariables?.Name}
-                    onChange=${Name => update({TemplateVariables: {Name}})}/>
+                <${TextInput} name="variable" required=${schema.required.includes('name')}
+                    value=${draft.TemplateVariables?.name}
+                    onChange=${name => update({TemplateVariables: {name}})}/>
             <//>`}
         <${DatacentersField} draft=${draft} update=${update}/>`;
 }

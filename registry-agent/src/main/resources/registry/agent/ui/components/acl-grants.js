@@ -14,7 +14,7 @@ const directGrants = holder => [
         ['Node identity', NodeName + inDatacenters([Datacenter])]),
     ...(holder.TemplatedPolicies ?? []).map(({TemplateName, TemplateVariables, Datacenters}) => [
         'Templated policy',
-        [TemplateName, TemplateVariables?.Name].filter(Boolean).join(' ')
+        [TemplateName, TemplateVariables?.name].filter(Boolean).join(' ')
         + inDatacenters(Datacenters),
     ]),
 ];
