@@ -46,11 +46,7 @@ record LocalApiAddress(URI address, ClientTls tls) {
     }
 
     private static URI address(String scheme, String host, int port) {
-        String connectHost = host;
-        if (IpAddresses.isAny(host)) {
-            connectHost = IpAddresses.isV6(host) ? "::1" : "127.0.0.1";
-        }
-        return URI.create(scheme + "://" + IpAddresses.withPort(connectHost, port));
+        return URI.create(scheme + "://" + IpAddresses.withPort(IpAddresses.loopbackIfAny(host), port));
     }
 
     /**

@@ -21,6 +21,7 @@ import registry.agent.config.AgentConfig.Dns;
 import registry.agent.config.AgentConfig.Soa;
 import registry.api.duration.GoDuration;
 import registry.common.net.HostPort;
+import registry.common.net.IpAddresses;
 
 /** Converts the {@code dns_config} section, the domains and the recursors to the DNS configuration. */
 record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults, Consumer<String> warnings) {
@@ -93,7 +94,8 @@ record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults, Con
         try {
             HostPort hostPort = HostPort.parse(text, DNS_PORT);
             if (hostPort.port() > 0) {
-                return Optional.of(new InetSocketAddress(InetAddress.getByName(hostPort.host()), hostPort.port()));
+                InetAddress address = IpAddresses.resolveTarget(hostPort.host()).getFirst();
+                return Optional.of(new InetSocketAddress(address, hostPort.port()));
             }
         } catch (UnknownHostException e) {
             warnings.accept("recursors: \"%s\" has no effect: the name cannot be resolved".formatted(text));

@@ -141,7 +141,7 @@ public final class GossipMembership implements Membership {
                 .toList();
         isFirstLookupPending = !autoJoin.isEmpty();
         seeds = new RetryJoin(
-                InetAddress::getAllByName,
+                host -> IpAddresses.resolveTarget(host).toArray(InetAddress[]::new),
                 names,
                 autoJoin,
                 config.endpoint().port(),

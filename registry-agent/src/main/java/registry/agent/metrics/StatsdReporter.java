@@ -6,7 +6,6 @@ import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -16,7 +15,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig.MetricsTargets;
 import registry.agent.config.AgentConfig.Telemetry;
+import registry.agent.outbound.TcpDialer;
 import registry.common.net.HostPort;
+import registry.common.net.IpAddresses;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
 
@@ -31,7 +32,7 @@ public final class StatsdReporter implements AutoCloseable {
     /** The UDP payload size that fits into one Ethernet frame. */
     private static final int MAX_PACKET_BYTES = 1_400;
 
-    private static final int CONNECT_TIMEOUT_MILLIS = 5_000;
+    private static final Duration STATSITE_TIMEOUT = Duration.ofSeconds(10);
 
     private final Metrics metrics;
     private final MetricsTargets to;
@@ -51,7 +52,7 @@ public final class StatsdReporter implements AutoCloseable {
         return Duration.ofMillis(Metrics.INTERVAL_MILLIS - Clock.PLATFORM.millis() % Metrics.INTERVAL_MILLIS);
     }
 
-    private Duration report() {
+    private Duration report() throws InterruptedException {
         try {
             send();
             failing = false;
@@ -64,7 +65,7 @@ public final class StatsdReporter implements AutoCloseable {
         return untilEndOfInterval();
     }
 
-    void send() throws IOException {
+    void send() throws IOException, InterruptedException {
         List<Metrics.Value> values = metrics.values();
         List<String> lines = values.stream().map(StatsdReporter::line).toList();
         if (to.statsd() != null) {
@@ -75,8 +76,7 @@ public final class StatsdReporter implements AutoCloseable {
         }
         HostPort statsite = to.statsite();
         if (statsite != null) {
-            try (var socket = new Socket()) {
-                socket.connect(new InetSocketAddress(statsite.host(), statsite.port()), CONNECT_TIMEOUT_MILLIS);
+            try (Socket socket = TcpDialer.connect(statsite.host(), statsite.port(), STATSITE_TIMEOUT)) {
                 socket.getOutputStream().write(String.join("", lines).getBytes(UTF_8));
             }
         }
@@ -84,7 +84,7 @@ public final class StatsdReporter implements AutoCloseable {
 
     private static void sendPackets(HostPort target, List<String> lines) throws IOException {
         // Resolve the name each time, because its address may have changed.
-        InetAddress address = InetAddress.getByName(target.host());
+        InetAddress address = IpAddresses.resolveTarget(target.host()).getFirst();
         try (var socket = new DatagramSocket()) {
             var packet = new StringBuilder();
             for (int i = 0; i < lines.size(); i++) {

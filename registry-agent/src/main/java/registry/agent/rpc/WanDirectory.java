@@ -222,7 +222,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
             // An address from a Consul configuration may have the WAN gossip port. In that case,
             // use the server RPC port instead.
             boolean isGossipPort = hostPort.port() == config.ports().serfWan();
-            for (InetAddress ip : InetAddress.getAllByName(hostPort.host())) {
+            for (InetAddress ip : IpAddresses.resolveTarget(hostPort.host())) {
                 resolved.add(IpAddresses.withPort(IpAddresses.shortest(ip), isGossipPort ? port : hostPort.port()));
             }
         } catch (IOException e) {

@@ -97,8 +97,8 @@ class MetricsTest {
                     "consul",
                     true,
                     new MetricsTargets(
-                            new HostPort("localhost", statsd.getLocalPort()),
-                            new HostPort("localhost", statsite.getLocalPort()),
+                            new HostPort("0.0.0.0", statsd.getLocalPort()),
+                            new HostPort("::", statsite.getLocalPort()),
                             new HostPort("localhost", dogstatsd.getLocalPort()),
                             List.of("env:test")));
             Metrics metrics = metrics(telemetry);

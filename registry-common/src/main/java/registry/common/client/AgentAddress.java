@@ -1,12 +1,15 @@
 package registry.common.client;
 
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import registry.common.net.GoUrl;
+import registry.common.net.IpAddresses;
 import registry.common.tls.ClientTls;
 
 /**
@@ -50,15 +53,30 @@ record AgentAddress(URI uri, ClientTls tls) {
         // Parse the address with GoUrl, because java.net.URI reports neither host nor port if the
         // host name contains an underscore.
         GoUrl url = GoUrl.parse(uri.toString());
-        var socket = new Socket(Proxy.NO_PROXY);
+        Socket socket = dial(url);
         try {
             socket.setTcpNoDelay(true);
-            socket.connect(new InetSocketAddress(url.host(), url.port()), CONNECT_TIMEOUT_MILLIS);
             return isSecure() ? tls.wrap(socket, url.host()) : socket;
         } catch (IOException e) {
             socket.close();
             throw e;
         }
+    }
+
+    /** Tries each address of the host in turn. If all fail, throws the first failure. */
+    private static Socket dial(GoUrl url) throws IOException {
+        var failures = new ArrayList<IOException>();
+        for (InetAddress address : IpAddresses.resolveTarget(url.host())) {
+            var socket = new Socket(Proxy.NO_PROXY);
+            try {
+                socket.connect(new InetSocketAddress(address, url.port()), CONNECT_TIMEOUT_MILLIS);
+                return socket;
+            } catch (IOException e) {
+                socket.close();
+                failures.add(e);
+            }
+        }
+        throw failures.getFirst();
     }
 
     /** Adds the likely cause and a remedy to a failure that TLS may have caused. */

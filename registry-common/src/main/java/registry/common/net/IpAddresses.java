@@ -4,6 +4,9 @@ import java.net.Inet4Address;
 import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -37,6 +40,35 @@ public final class IpAddresses {
     /** Returns whether the string is a wildcard address ({@code 0.0.0.0} or {@code ::}), which cannot be advertised. */
     public static boolean isAny(String text) {
         return isIp(text) && InetAddress.ofLiteral(text).isAnyLocalAddress();
+    }
+
+    /** Returns the loopback address of the same family for a wildcard address, and any other host unchanged. */
+    public static String loopbackIfAny(String host) {
+        if (!isAny(host)) {
+            return host;
+        }
+        return isV4(host) ? "127.0.0.1" : "::1";
+    }
+
+    /**
+     * Returns the addresses at which to connect to a host, in the order in which to try them. Blocks on a DNS lookup
+     * unless the host is an IP address.
+     *
+     * <p>As in Go, a wildcard address means loopback, and {@code ::} falls back to IPv4. The JDK would connect to the
+     * address of the local host's name instead.
+     */
+    public static List<InetAddress> resolveTarget(String host) throws UnknownHostException {
+        var targets = new ArrayList<InetAddress>();
+        for (InetAddress address : InetAddress.getAllByName(host)) {
+            if (!address.isAnyLocalAddress()) {
+                targets.add(address);
+            } else if (address instanceof Inet6Address) {
+                targets.addAll(List.of(InetAddress.ofLiteral("::1"), InetAddress.ofLiteral("127.0.0.1")));
+            } else {
+                targets.add(InetAddress.ofLiteral("127.0.0.1"));
+            }
+        }
+        return List.copyOf(targets);
     }
 
     /** Formats an address. For IPv6, the longest run of zeros is compressed as RFC 5952 specifies. */
