@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import registry.common.os.TextFiles;
 
@@ -55,7 +56,7 @@ public record HostPort(String host, int port) {
             }
             return port;
         }
-        Integer named = lookUpService(text, network);
+        Integer named = lookUpService(text.toLowerCase(Locale.ROOT), network);
         if (named == null) {
             throw new IOException("dial " + network + ": lookup " + network + "/" + text + ": unknown port");
         }

@@ -15,7 +15,11 @@ public record IpNetwork(InetAddress address, int bits) {
      */
     public static IpNetwork parse(String text) {
         int slash = text.indexOf('/');
-        InetAddress address = InetAddress.ofLiteral(slash < 0 ? text : text.substring(0, slash));
+        String literal = slash < 0 ? text : text.substring(0, slash);
+        if (!IpAddresses.isIp(literal)) {
+            throw new IllegalArgumentException("\"" + literal + "\" is not an IP address");
+        }
+        InetAddress address = InetAddress.ofLiteral(literal);
         int addressBits = address.getAddress().length * 8;
         int bits = slash < 0 ? addressBits : Integer.parseInt(text.substring(slash + 1));
         if (bits < 0 || bits > addressBits) {

@@ -13,10 +13,12 @@ import java.util.Objects;
 public final class TextFiles {
     private TextFiles() {}
 
-    /** Returns the lines of a file, or an empty list if the file cannot be read. */
+    /** Returns the lines of a file, or an empty list if the file cannot be read. Invalid UTF-8 is replaced. */
     public static List<String> lines(Path file) {
         try {
-            return Files.readAllLines(file);
+            return new String(Files.readAllBytes(file), StandardCharsets.UTF_8)
+                    .lines()
+                    .toList();
         } catch (IOException e) {
             return List.of();
         }

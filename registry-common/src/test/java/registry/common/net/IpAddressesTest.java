@@ -1,10 +1,12 @@
 package registry.common.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.net.InetSocketAddress;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class IpAddressesTest {
     @ParameterizedTest
@@ -12,5 +14,12 @@ class IpAddressesTest {
     void formatsAndParsesHostWithPort(String host, String text) {
         assertThat(IpAddresses.withPort(host, 8300)).isEqualTo(text);
         assertThat(IpAddresses.socketAddress(text)).isEqualTo(new InetSocketAddress(host, 8300));
+    }
+
+    /** The JDK reads {@code 192.168.1} as {@code 192.168.0.1}. */
+    @ParameterizedTest
+    @ValueSource(strings = {"192.168.1/24", "10/8", "1"})
+    void rejectsNetworkWithShortAddress(String text) {
+        assertThatThrownBy(() -> IpNetwork.parse(text)).isInstanceOf(IllegalArgumentException.class);
     }
 }
