@@ -45,7 +45,7 @@ class BackgroundWorkTest {
             "AsyncLogStream",
             "ExpensiveWork",
             "GceSource",
-            "TcpDialer",
+            "HostLookups",
             "SystemResolver",
             // Listeners and timers that must run while all carrier threads are busy
             "AuthenticatingServerSocket",
@@ -154,6 +154,7 @@ class BackgroundWorkTest {
             "ConsulMigration",
             "DatabaseRecovery",
             "DnsServer",
+            "HostLookups",
             "HttpApi",
             "HttpCheck",
             "HttpWatchHandler",

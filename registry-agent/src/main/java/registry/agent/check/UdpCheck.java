@@ -3,6 +3,7 @@ package registry.agent.check;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.PortUnreachableException;
 import java.net.SocketTimeoutException;
@@ -20,8 +21,9 @@ record UdpCheck(String udp) implements Check {
         long deadline = System.nanoTime() + context.timeout().toNanos();
         try (var socket = new DatagramSocket()) {
             HostPort to = HostPort.parse(udp, "udp", -1);
-            var target = new InetSocketAddress(TcpDialer.resolve("udp", to.host(), context.timeout())[0], to.port());
-            socket.connect(target);
+            InetAddress address =
+                    TcpDialer.resolve("udp", to.host(), context.timeout()).getFirst();
+            socket.connect(new InetSocketAddress(address, to.port()));
             socket.setSoTimeout(Math.clamp((deadline - System.nanoTime()) / 1_000_000, 1, Integer.MAX_VALUE));
             // The payload is one byte long, because an empty datagram would not be sent on this connected socket.
             socket.send(new DatagramPacket(new byte[1], 1));

@@ -10,15 +10,10 @@ import java.net.SocketTimeoutException;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorCompletionService;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
@@ -28,18 +23,7 @@ import registry.common.os.SystemError;
 
 /** A helper that opens TCP connections with a timeout and reports errors in Go's wording, as Consul does. */
 public final class TcpDialer {
-    /**
-     * The platform threads that perform DNS lookups. Virtual threads are not used, because the system resolver can
-     * block indefinitely and would pin one of the few carrier threads. Idle threads exit after ten seconds.
-     */
-    private static final ExecutorService RESOLVER = new ThreadPoolExecutor(
-            0,
-            64,
-            10,
-            TimeUnit.SECONDS,
-            new SynchronousQueue<>(),
-            Thread.ofPlatform().name("check-resolver").daemon(true).factory(),
-            new ThreadPoolExecutor.DiscardPolicy());
+    private static final HostLookups LOOKUPS = new HostLookups(IpAddresses::resolveTarget);
 
     /**
      * The link-local and cloud metadata networks. Checks that are run by {@link #runRestricted} may not connect to
@@ -77,7 +61,7 @@ public final class TcpDialer {
      */
     public static Socket connect(String host, int port, Duration timeout) throws IOException, InterruptedException {
         long deadline = System.nanoTime() + timeout.toNanos();
-        return connect(List.of(resolve("tcp", host, timeout)), port, deadline);
+        return connect(resolve("tcp", host, timeout), port, deadline);
     }
 
     /**
@@ -136,7 +120,7 @@ public final class TcpDialer {
      *
      * @throws IOException if the lookup fails or all addresses are blocked
      */
-    public static InetAddress[] resolve(String network, String host, Duration timeout)
+    public static List<InetAddress> resolve(String network, String host, Duration timeout)
             throws IOException, InterruptedException {
         return filterAllowed(network, lookUp(network, host, timeout));
     }
@@ -149,7 +133,7 @@ public final class TcpDialer {
      */
     static void checkAllowed(String host, Duration timeout) throws IOException, InterruptedException {
         if (RESTRICTED.isBound()) {
-            InetAddress[] all;
+            List<InetAddress> all;
             try {
                 all = lookUp("tcp", host, timeout);
             } catch (IOException unknown) {
@@ -159,37 +143,35 @@ public final class TcpDialer {
         }
     }
 
-    private static InetAddress[] filterAllowed(String network, InetAddress[] all) throws IOException {
+    private static List<InetAddress> filterAllowed(String network, List<InetAddress> all) throws IOException {
         if (!RESTRICTED.isBound()) {
             return all;
         }
-        InetAddress[] allowed = Arrays.stream(all)
+        List<InetAddress> allowed = all.stream()
                 .filter(address -> METADATA_NETWORKS.stream().noneMatch(net -> net.contains(address)))
-                .toArray(InetAddress[]::new);
-        if (allowed.length == 0) {
+                .toList();
+        if (allowed.isEmpty()) {
             throw new IOException(("dial %s: %s is a link-local address or a cloud metadata address; set "
                             + "enable_link_local_checks to let checks registered through the"
                             + " API connect to this address")
-                    .formatted(network, IpAddresses.shortest(all[0])));
+                    .formatted(network, IpAddresses.shortest(all.getFirst())));
         }
         return allowed;
     }
 
-    private static InetAddress[] lookUp(String network, String host, Duration timeout)
+    private static List<InetAddress> lookUp(String network, String host, Duration timeout)
             throws IOException, InterruptedException {
         String errorPrefix = "dial " + network + ": lookup " + host + ": ";
         if (IpAddresses.isIp(host)) {
-            return new InetAddress[] {InetAddress.ofLiteral(host)};
+            return IpAddresses.resolveTarget(host);
         }
         if (host.matches("[0-9.]+")) {
             // The system resolver treats a short form such as 127.1 as an IP address, but Go treats
             // it as a host name. Fail the lookup, as Consul would.
             throw new IOException(errorPrefix + "no such host");
         }
-        var lookup = new FutureTask<>(() -> InetAddress.getAllByName(host));
-        RESOLVER.execute(lookup);
         try {
-            return lookup.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+            return LOOKUPS.lookUp(host, timeout);
         } catch (TimeoutException e) {
             throw new IOException(errorPrefix + "i/o timeout", e);
         } catch (ExecutionException e) {

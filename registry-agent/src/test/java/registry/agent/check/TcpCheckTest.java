@@ -63,9 +63,20 @@ class TcpCheckTest {
         assertThat(check("127.0.0.1:x")).isEqualTo(CheckResult.critical("dial tcp: lookup tcp/x: unknown port"));
     }
 
+    /** The JDK would connect to the address of the host's name. */
+    @ParameterizedTest
+    @CsvSource({"0.0.0.0, 127.0.0.1", "[::], [::1]"})
+    void wildcardAddressMeansLoopback(String wildcard, String loopback) throws Exception {
+        try (var server = new ServerSocket(0, 10, InetAddress.getLoopbackAddress())) {
+            assertThat(check(wildcard + ":" + server.getLocalPort()).status()).isEqualTo(PASSING);
+        }
+        assertThat(check(wildcard + ":" + HttpCheckTest.freePort()).output()).startsWith("dial tcp " + loopback);
+    }
+
     @Test
     void resolvesNamedPortsAndRejectsInvalidPort() throws Exception {
         assertThat(HostPort.parse("10.0.0.1:http", -1)).isEqualTo(new HostPort("10.0.0.1", 80));
+        assertThat(HostPort.parse("10.0.0.1:HTTPS", -1)).isEqualTo(new HostPort("10.0.0.1", 443));
         assertThat(HostPort.parse("[::1]:domain", "udp", -1)).isEqualTo(new HostPort("::1", 53));
         assertThat(check("127.0.0.1:70000")).isEqualTo(CheckResult.critical("dial tcp: address 70000: invalid port"));
     }
