@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 
 /**
  * A resolver provider that makes the JVM use the system resolver, which follows {@code nsswitch.conf}. It adds a
- * timeout to lookups of the local host name. The JVM uses the first provider that it finds, so this provider must
+ * timeout to {@link InetAddress#getLocalHost}. The JVM uses the first provider that it finds, so this provider must
  * precede the one in the dnsjava library.
  */
 public final class SystemResolver extends InetAddressResolverProvider {
@@ -23,15 +23,15 @@ public final class SystemResolver extends InetAddressResolverProvider {
     }
 
     /**
-     * Wraps the system resolver so that a lookup of the local host name times out after one second. JGroups looks up
-     * that name during class loading but does not need the result. Without the timeout, an unresponsive DNS server
-     * would delay startup by ten seconds.
+     * Wraps the system resolver so that {@link InetAddress#getLocalHost} times out after one second. JGroups calls that
+     * method during class loading but does not need the result. Without the timeout, an unresponsive DNS server would
+     * delay startup by ten seconds. Other lookups of the same name, as for a health check, are not limited.
      */
     static InetAddressResolver resolver(InetAddressResolver system, String localHostName) {
         return new InetAddressResolver() {
             @Override
             public Stream<InetAddress> lookupByName(String host, LookupPolicy policy) throws UnknownHostException {
-                if (!host.equals(localHostName)) {
+                if (!host.equals(localHostName) || !isCalledByGetLocalHost()) {
                     return system.lookupByName(host, policy);
                 }
                 var lookup = new FutureTask<>(() -> system.lookupByName(host, policy));
@@ -48,6 +48,11 @@ public final class SystemResolver extends InetAddressResolverProvider {
                 return system.lookupByAddress(address);
             }
         };
+    }
+
+    private static boolean isCalledByGetLocalHost() {
+        return Stream.of(Thread.currentThread().getStackTrace())
+                .anyMatch(frame -> frame.getMethodName().equals("getLocalHost"));
     }
 
     @Override
