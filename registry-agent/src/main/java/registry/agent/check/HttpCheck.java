@@ -37,9 +37,15 @@ record HttpCheck(String http, String method, Map<String, List<String>> header, S
 
     private static Map<String, List<String>> withDefaults(Map<String, List<String>> header) {
         Map<String, List<String>> all = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
-        all.put("User-Agent", List.of("Consul Health Check"));
-        all.put("Accept", List.of("text/plain, text/*, */*"));
         all.putAll(header);
+        // As in Consul, an empty value of these headers selects the default.
+        for (String name : List.of("Host", "Authorization", "User-Agent", "Accept")) {
+            if (all.getOrDefault(name, List.of()).stream().allMatch(String::isEmpty)) {
+                all.remove(name);
+            }
+        }
+        all.putIfAbsent("User-Agent", List.of("Consul Health Check"));
+        all.putIfAbsent("Accept", List.of("text/plain, text/*, */*"));
         // Ignore configured values for these headers. OutboundRequest always closes the connection
         // after one request, and sets the body length itself.
         all.remove("Connection");

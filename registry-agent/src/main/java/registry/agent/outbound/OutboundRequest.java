@@ -46,15 +46,11 @@ public record OutboundRequest(
      * An HTTP response.
      *
      * @param status the status code and reason phrase as the server sent them
-     * @param location the {@code Location} header, or an empty string
+     * @param location the target of a redirect, or an empty string
      */
     public record Response(int code, String status, String location, String body) {
         public boolean isRedirect() {
-            return !location.isEmpty()
-                    && switch (code) {
-                        case 301, 302, 303, 307, 308 -> true;
-                        default -> false;
-                    };
+            return !location.isEmpty();
         }
     }
 
@@ -159,13 +155,13 @@ public record OutboundRequest(
     }
 
     private byte[] request(@Nullable GoUrl proxy) throws IOException {
-        String server = proxy == null ? "" : "http://" + url.authority();
+        String server = proxy == null ? "" : "http://" + url.hostHeader();
         var encoder = new Http1RequestEncoder(method, server + url.target());
         if (proxy != null) {
             encoder.add("Proxy-Authorization", proxy.authorization());
         }
         if (!header.containsKey("Host")) {
-            encoder.add("Host", url.authority());
+            encoder.add("Host", url.hostHeader());
         }
         if (!header.containsKey("Authorization")) {
             encoder.add("Authorization", url.authorization());
@@ -199,7 +195,7 @@ public record OutboundRequest(
                 // because only the HTTP status code determines the result.
             }
         }
-        return new Response(code, response.status(), response.header("Location"), output.text());
+        return new Response(code, response.status(), response.redirectTarget(), output.text());
     }
 
     /**

@@ -16,14 +16,17 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
+import java.util.stream.Collectors;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -186,6 +189,62 @@ class HttpCheckTest {
             exchange.getResponseHeaders().add("Location", location);
             respond(exchange, 302, "");
         });
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "UTF-8,      /echo/naïve,   /echo/na%C3%AFve",
+        "UTF-8,      /echo/Å#Å,     /echo/%C3%85",
+        "ISO-8859-1, /echo/naïve,   /echo/na%EFve",
+        "ISO-8859-1, /echo?q=naïve, /echo?q=na%EFve"
+    })
+    void preservesTheBytesOfALocation(Charset charset, String location, String target) throws Exception {
+        // The server sends each character of a header as one byte.
+        redirect("/start", new String(location.getBytes(charset), StandardCharsets.ISO_8859_1));
+
+        assertThat(get(base + "/start").output()).contains("Output: GET " + target + " ");
+    }
+
+    @Test
+    void followsALongLocationButNeverATruncatedOne() throws Exception {
+        String longest = "/echo?" + "a".repeat((16 << 10) - 7) + "z";
+        redirect("/fits", longest);
+        redirect("/exceeds", longest + "z");
+        server.createContext("/created", exchange -> {
+            exchange.getResponseHeaders().add("Location", longest.repeat(2));
+            respond(exchange, 201, "");
+        });
+
+        assertThat(get(base + "/fits").output()).contains("200 OK", "aaaz 127.0.0.1");
+        assertThat(get(base + "/exceeds").output()).endsWith("the Location header exceeds 16384 bytes");
+        assertThat(get(base + "/created").status()).isEqualTo(PASSING);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void emptyHeaderSelectsTheDefault(int valueCount) throws Exception {
+        List<String> names = List.of("Host", "Authorization", "User-Agent", "Accept");
+        server.createContext(
+                "/headers",
+                exchange -> respond(
+                        exchange,
+                        200,
+                        names.stream()
+                                .map(exchange.getRequestHeaders()::get)
+                                .toList()
+                                .toString()));
+        String url = base.replace("//", "//u:p@") + "/headers";
+        var empty = names.stream().collect(Collectors.toMap(name -> name, _ -> Collections.nCopies(valueCount, "")));
+
+        assertThat(check(url, "", empty, "").run(CONTEXT)).isEqualTo(get(url));
+    }
+
+    @Test
+    void sendsInternationalHostNameAsPunycode() throws Exception {
+        var proxies = ProxyEnvironment.of(Map.of("http_proxy", base));
+
+        assertThat(send("http://bücher.example:81/echo", proxies).body())
+                .startsWith("GET http://xn--bcher-kva.example:81/echo xn--bcher-kva.example:81 ");
     }
 
     @Test
@@ -411,6 +470,7 @@ class HttpCheckTest {
                 "HTTP/1.1 200 OK\\r\\nTransfer-Encoding: chunked\\r\\n\\r\\n3\\r\\nabc\\r\\n2;x=y\\r\\nde\\r\\n0\\r\\n\\r\\n | 200 OK Output: abcde",
                 "HTTP/1.1 100 Continue\\r\\n\\r\\nHTTP/1.1 200 Fine\\r\\nContent-Length: 2\\r\\n\\r\\nok and more | 200 Fine Output: ok",
                 "HTTP/1.0 200 OK\\r\\n\\r\\nuntil the end | 200 OK Output: until the end",
+                "HTTP/1.1 200 Åpen\\r\\n\\r\\nup | 200 Åpen Output: up",
                 "SSH-2.0-OpenSSH | EOF",
                 "SMTP hello\\r\\n | malformed HTTP response \"SMTP hello\"",
                 "HTTP/1.1 200 OK\\r\\nContent-Length: 9\\r\\n\\r\\nshort | 200 OK Output: short",
@@ -424,7 +484,7 @@ class HttpCheckTest {
                     socket.getOutputStream()
                             .write(response.replace("\\r", "\r")
                                     .replace("\\n", "\n")
-                                    .getBytes(StandardCharsets.ISO_8859_1));
+                                    .getBytes(UTF_8));
                 } catch (IOException e) {
                     throw new java.io.UncheckedIOException(e);
                 }

@@ -1,5 +1,8 @@
 package registry.common.client;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.EOFException;
 import java.io.FilterInputStream;
 import java.io.IOException;
@@ -17,6 +20,7 @@ import org.apache.hc.core5.http.config.Http1Config;
 import org.apache.hc.core5.http.impl.io.ChunkedInputStream;
 import org.apache.hc.core5.http.impl.io.ContentLengthInputStream;
 import org.apache.hc.core5.http.impl.io.SessionInputBufferImpl;
+import registry.common.net.PercentEncoding;
 
 /**
  * An HTTP/1.1 response (RFC 9112) that is read from a connection. The error messages for a malformed status line and
@@ -28,8 +32,15 @@ public final class Http1Response {
     /** The length to which {@link #readBrief} truncates each line. */
     private static final int MAX_BRIEF_LINE_CHARS = 4 << 10;
 
+    /** Twice the length of the URLs that nginx and Apache accept by default. */
+    private static final int MAX_LOCATION_BYTES = 16 << 10;
+
+    private static final String LOCATION_PREFIX = "Location:";
+
     private static final Set<String> BRIEF_HEADERS =
             Set.of("content-encoding", "content-length", "location", "transfer-encoding");
+
+    private static final Set<Integer> REDIRECT_CODES = Set.of(301, 302, 303, 307, 308);
 
     private static final Http1Config TRAILER_LIMITS = Http1Config.custom()
             .setMaxHeaderCount(8)
@@ -55,8 +66,8 @@ public final class Http1Response {
         if (!first.startsWith("HTTP/") || space < 0) {
             throw new ProtocolException("malformed HTTP response \"" + first + "\"");
         }
-        status = first.substring(space + 1).strip();
-        if (!status.matches("[0-9]{3}.*")) {
+        status = new String(first.substring(space + 1).strip().getBytes(ISO_8859_1), UTF_8);
+        if (!status.matches("(?s)[0-9]{3}.*")) {
             throw new ProtocolException("malformed HTTP status code \"" + status + "\"");
         }
         long start = lineBytes;
@@ -116,6 +127,24 @@ public final class Http1Response {
     }
 
     /**
+     * Returns the target of a redirect, or an empty string if the response is not one. A target that is not valid UTF-8
+     * is percent-encoded, which preserves its bytes.
+     *
+     * @throws IOException if the target is too long
+     */
+    public String redirectTarget() throws IOException {
+        if (!REDIRECT_CODES.contains(code())) {
+            return "";
+        }
+        byte[] bytes = header("Location").getBytes(ISO_8859_1);
+        if (bytes.length > MAX_LOCATION_BYTES) {
+            throw new IOException("the Location header exceeds " + MAX_LOCATION_BYTES + " bytes");
+        }
+        String text = new String(bytes, UTF_8);
+        return text.contains("\ufffd") ? PercentEncoding.nonAscii(bytes) : text;
+    }
+
+    /**
      * Returns the body. It ends after {@code Content-Length} bytes, after the last chunk, or else when the connection
      * closes. If the body has a length or is chunked, reading it throws an {@link IOException} when the connection
      * closes early. Closing it has no effect.
@@ -165,15 +194,21 @@ public final class Http1Response {
         return length() != UNTIL_CLOSED && !header("Connection").equalsIgnoreCase("close");
     }
 
+    /** Reads a line, with one character for each byte. */
     private String readLine() throws IOException {
         long start = lineBytes;
+        int maxChars = maxLineChars;
         var text = new StringBuilder(64);
         for (int b = in.read(); b != '\n'; b = in.read()) {
             if (b < 0) {
                 throw new EOFException("unexpected end of file");
             }
-            if (text.length() < maxLineChars) {
+            if (text.length() < maxChars) {
                 text.append((char) b);
+            }
+            if (text.length() == LOCATION_PREFIX.length() && LOCATION_PREFIX.equalsIgnoreCase(text.toString())) {
+                // Keep more than the limit, so that a truncated value is rejected.
+                maxChars += MAX_LOCATION_BYTES;
             }
             if (++lineBytes - start > MAX_HEADER_BYTES) {
                 throw new IOException("a line of the HTTP response exceeds " + MAX_HEADER_BYTES + " bytes");

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param scheme the scheme in lower case, or an empty string for a relative reference
  * @param userInfo the user information as it was written, or null
- * @param authority the host and port as in a {@code Host} header, or an empty string
+ * @param authority the host and port as they were written, or an empty string
  * @param path the percent-encoded path, which may be empty
  * @param query the query as it was written, without the question mark, or null
  */
@@ -29,7 +29,7 @@ public record GoUrl(
         @Nullable String query) {
     /** The components of a URL. See RFC 3986, appendix B. */
     private static final Pattern PARTS =
-            Pattern.compile("(?:([a-zA-Z][a-zA-Z0-9+.-]*):)?(?://([^/?#]*))?([^?#]*)(?:\\?([^#]*))?(?:#.*)?");
+            Pattern.compile("(?s)(?:([a-zA-Z][a-zA-Z0-9+.-]*):)?(?://([^/?#]*))?([^?#]*)(?:\\?([^#]*))?(?:#.*)?");
 
     /**
      * The maximum length of the host and port. Valid host names have at most 253 characters. The limit also bounds the
@@ -119,6 +119,12 @@ public record GoUrl(
         return host.startsWith("[")
                 ? host.substring(1, host.length() - 1).replace("%25", "%")
                 : host.chars().allMatch(c -> c < 0x80) ? host : IDN.toASCII(host);
+    }
+
+    /** Returns the authority for a {@code Host} header, in which an international name is encoded as Punycode. */
+    public String hostHeader() {
+        String written = part(1);
+        return written.startsWith("[") ? authority : host() + authority.substring(written.length());
     }
 
     /** Returns the explicit port, or else the default port of the scheme. */

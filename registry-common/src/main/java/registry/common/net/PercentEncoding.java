@@ -3,6 +3,7 @@ package registry.common.net;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /** The percent-encoding of URLs. See RFC 3986, section 2.1. */
@@ -16,15 +17,24 @@ public final class PercentEncoding {
 
     /** Encodes every byte except ASCII letters, digits and the characters in {@code allowed}. */
     static String encode(byte[] text, String allowed) {
+        return encode(text, b -> isPlain(b, allowed));
+    }
+
+    private static String encode(byte[] text, IntPredicate isKept) {
         var out = new StringBuilder(text.length + 16);
         for (byte b : text) {
-            if (isPlain(b, allowed)) {
+            if (isKept.test(b)) {
                 out.append((char) b);
             } else {
                 HEX.toHexDigits(out.append('%'), b);
             }
         }
         return out.toString();
+    }
+
+    /** Encodes only the bytes that are not ASCII. */
+    public static String nonAscii(byte[] text) {
+        return encode(text, b -> b >= 0);
     }
 
     /** Encodes a path as Go's {@code URL.EscapedPath} does. */
