@@ -8,7 +8,6 @@ import java.net.URI;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -33,8 +32,12 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
 
     @Override
     public CheckResult run(Context context) throws InterruptedException {
-        String engine = Objects.requireNonNullElse(System.getenv("DOCKER_HOST"), DEFAULT_ENGINE);
-        return run(context, URI.create(engine.replaceFirst("^tcp:", "http:")));
+        return run(context, engine(System.getenv()));
+    }
+
+    static URI engine(Map<String, String> environment) {
+        String host = environment.getOrDefault("DOCKER_HOST", "");
+        return URI.create(host.isEmpty() ? DEFAULT_ENGINE : host.replaceFirst("^tcp:", "http:"));
     }
 
     /**
@@ -71,7 +74,7 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
             Response created = docker.send("POST", container + "/exec", body, context.timeout());
             String exec = "/exec/" + parseResponse(created).path("Id").asText();
             byte[] start = Json.write(Map.of("Detach", false, "Tty", false));
-            docker.send("POST", exec + "/start", start, context.timeout(), new FrameDecoder(output));
+            requireOk(docker.send("POST", exec + "/start", start, context.timeout(), new FrameDecoder(output)));
             JsonNode execInfo = parseResponse(docker.get(exec + "/json", context.timeout()));
             return ScriptCheck.result(execInfo.path("ExitCode").asInt(-1), output);
         } catch (SocketTimeoutException e) {
@@ -82,10 +85,14 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
     }
 
     private static JsonNode parseResponse(Response response) throws IOException {
+        requireOk(response);
+        return Json.tree(response.body());
+    }
+
+    private static void requireOk(Response response) throws IOException {
         if (!response.isOk()) {
             throw new IOException(response.status() + " " + response.text().strip());
         }
-        return Json.tree(response.body());
     }
 
     /**

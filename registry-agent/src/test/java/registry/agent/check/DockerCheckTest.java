@@ -14,6 +14,7 @@ import java.net.Socket;
 import java.net.URI;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
@@ -98,6 +99,23 @@ class DockerCheckTest {
             assertThat(new DockerCheck("up", "").run(context, uri))
                     .isEqualTo(CheckResult.critical("Timed out (300ms) running check"));
         }
+    }
+
+    @Test
+    void failureToStartIsCriticalDespiteExitCodeZero() throws Exception {
+        engine.removeContext("/exec/e1/start");
+        engine.createContext("/exec/e1/start", call -> respond(call, 409, "{\"message\":\"is paused\"}"));
+
+        CheckResult result = run("up");
+
+        assertThat(result.status()).isEqualTo(CRITICAL);
+        assertThat(result.output()).contains("409", "is paused");
+    }
+
+    @Test
+    void emptyDockerHostSelectsTheDefault() {
+        assertThat(DockerCheck.engine(Map.of("DOCKER_HOST", ""))).hasToString("unix:///var/run/docker.sock");
+        assertThat(DockerCheck.engine(Map.of("DOCKER_HOST", "tcp://a:2375"))).hasToString("http://a:2375");
     }
 
     @Test
