@@ -81,6 +81,9 @@ final class HttpsIT {
             Launcher.Result rejected = registry(secure, "kv", "get", "a");
             assertThat(rejected.exit()).isEqualTo(1);
             assertThat(rejected.err()).contains("client certificate", "-client-cert", "-client-key");
+            // A configured CA replaces the system's. This certificate has not signed the agent's.
+            secure.put("CONSUL_CACERT", certificates.cli().toString());
+            assertThat(registry(secure, "kv", "get", "a").err()).contains("signed by unknown authority");
 
             // Checks follow a changed path, so the old file no longer matters.
             Path moved = Files.copy(certificates.ca(), directory.resolve("moved-ca.pem"));

@@ -7,14 +7,18 @@ import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.UnknownHostException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.security.cert.CertPathBuilderException;
 import java.security.cert.CertPathValidatorException;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateExpiredException;
 import java.security.cert.CertificateNotYetValidException;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
@@ -22,6 +26,8 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+import registry.common.limit.LogRateLimiter;
 import registry.common.net.GoUrl;
 
 /**
@@ -37,9 +43,10 @@ public final class ClientTls {
 
     private final TlsFiles files;
 
-    /** The configured TLS files, plus the system's CAs if verification is enabled and no CA is configured. */
-    private final TlsFiles effectiveFiles;
+    /** The files and directories whose modification causes a reload. */
+    private final List<Path> watched = new ArrayList<>();
 
+    private final LogRateLimiter warnings = new LogRateLimiter(Duration.ofMinutes(5));
     private final boolean verify;
     private final String serverName;
     private final Options options;
@@ -64,7 +71,12 @@ public final class ClientTls {
      */
     public ClientTls(TlsFiles files, boolean verify, String serverName, Options options) {
         this.files = files;
-        this.effectiveFiles = verify ? files.orSystemCas() : files;
+        Stream.of(files.ca(), files.certificate(), files.key())
+                .filter(Objects::nonNull)
+                .forEach(file -> watched.add(file.path()));
+        if (verify && files.ca() == null) {
+            watched.addAll(SystemCas.of(System.getenv()).locations());
+        }
         this.verify = verify;
         this.serverName = serverName;
         this.options = options;
@@ -92,37 +104,37 @@ public final class ClientTls {
 
     /**
      * Returns the loaded certificates and keys. The files are read again if their modification times have changed. If
-     * the changed files are invalid, the previous result is returned.
+     * the changed files are invalid, the previous result is returned, and the next call reads them again.
      *
      * @throws IOException if the files are invalid and have never been loaded successfully
      */
     public TlsFiles.Loaded load() throws IOException {
-        List<Optional<FileTime>> version = Stream.of(
-                        Optional.ofNullable(effectiveFiles.ca()),
-                        Optional.ofNullable(files.certificate()),
-                        Optional.ofNullable(files.key()))
-                .map(file -> file.flatMap(ClientTls::lastModified))
-                .toList();
+        List<Optional<FileTime>> version =
+                watched.stream().map(ClientTls::lastModified).toList();
         Current last = current;
         if (last != null && last.version.equals(version)) {
             return last.loaded;
         }
-        TlsFiles.Loaded loaded;
         try {
-            loaded = effectiveFiles.load(verify ? TlsFiles.Trust.CA_OR_RUNTIME : TlsFiles.Trust.ANY);
+            TlsFiles.Loaded loaded = files.load(verify ? TlsFiles.Trust.CA_OR_SYSTEM : TlsFiles.Trust.ANY);
+            current = new Current(version, loaded);
+            return loaded;
         } catch (IOException e) {
             if (last == null) {
                 throw e;
             }
-            loaded = last.loaded;
+            if (warnings.allows(String.valueOf(e.getMessage()))) {
+                // A static logger would make every command of the CLI initialize the logging.
+                LoggerFactory.getLogger(ClientTls.class)
+                        .warn("failed to reload TLS files, keeping the previous ones: error=\"{}\"", e.getMessage());
+            }
+            return last.loaded;
         }
-        current = new Current(version, loaded);
-        return loaded;
     }
 
-    private static Optional<FileTime> lastModified(TlsFile file) {
+    private static Optional<FileTime> lastModified(Path file) {
         try {
-            return Optional.of(Files.getLastModifiedTime(file.path()));
+            return Optional.of(Files.getLastModifiedTime(file));
         } catch (IOException e) {
             return Optional.empty();
         }

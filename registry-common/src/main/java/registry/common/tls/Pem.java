@@ -55,11 +55,8 @@ final class Pem {
         Matcher pem = CERTIFICATE.matcher(text(name, file));
         List<X509Certificate> found = new ArrayList<>();
         try {
-            var factory = CertificateFactory.getInstance("X.509");
             while (pem.find()) {
-                byte[] der = Base64.getMimeDecoder().decode(pem.group(2));
-                var in = new ByteArrayInputStream(der);
-                found.add((X509Certificate) factory.generateCertificate(in));
+                found.add(parseCertificate(pem.group(2)));
             }
         } catch (CertificateException | IllegalArgumentException e) {
             throw new IOException(
@@ -71,6 +68,24 @@ final class Pem {
             throw new IOException(name + ": " + file + ": no PEM-encoded certificate found");
         }
         return List.copyOf(found);
+    }
+
+    /** Returns the certificates in a file that can be parsed, which may be none. */
+    static List<X509Certificate> validCertificates(String name, Path file) throws IOException {
+        List<X509Certificate> found = new ArrayList<>();
+        for (Matcher pem = CERTIFICATE.matcher(text(name, file)); pem.find(); ) {
+            try {
+                found.add(parseCertificate(pem.group(2)));
+            } catch (CertificateException | IllegalArgumentException e) {
+                // The other certificates are still usable.
+            }
+        }
+        return found;
+    }
+
+    private static X509Certificate parseCertificate(String base64) throws CertificateException {
+        var der = new ByteArrayInputStream(Base64.getMimeDecoder().decode(base64));
+        return (X509Certificate) CertificateFactory.getInstance("X.509").generateCertificate(der);
     }
 
     static boolean hasCertificate(String name, Path file) throws IOException {

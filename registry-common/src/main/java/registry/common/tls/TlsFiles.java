@@ -15,10 +15,12 @@ import java.security.cert.Certificate;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
@@ -43,18 +45,14 @@ public record TlsFiles(
         @Nullable TlsFile key) {
     public static final TlsFiles NONE = new TlsFiles(null, null, null);
 
-    /** The locations of the system's CA bundle on Debian, Red Hat and SUSE. */
-    private static final List<String> SYSTEM_CA_BUNDLES =
-            List.of("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem");
-
     /** An empty key store password. No password is needed because the key store exists only in memory. */
     private static final char[] NO_PASSWORD = {};
 
     public enum Trust {
         /** Trusts the CAs in {@code ca}. If no CA file is configured, no peer is trusted. */
         CA,
-        /** Trusts the CAs in {@code ca}, or the Java runtime's CAs if no CA file is configured. */
-        CA_OR_RUNTIME,
+        /** Trusts the CAs in {@code ca}, or the {@link SystemCas} if no CA file is configured. */
+        CA_OR_SYSTEM,
         /** Trusts every peer without verification. */
         ANY
     }
@@ -123,27 +121,6 @@ public record TlsFiles(
             paths.addAll(List.of(certificate.path(), key.path()));
         }
         return paths;
-    }
-
-    /**
-     * Returns a copy that trusts the system's CA certificates. As in Go, the environment variables
-     * {@code SSL_CERT_FILE} and {@code SSL_CERT_DIR} can specify their location. This method tries those two paths and
-     * then the paths in {@code SYSTEM_CA_BUNDLES}, and uses the first one that is readable. Returns this object if a CA
-     * is already configured or none of the paths is readable.
-     */
-    public TlsFiles orSystemCas() {
-        return ca != null
-                ? this
-                : Stream.concat(
-                                Stream.of("SSL_CERT_FILE", "SSL_CERT_DIR")
-                                        .map(System::getenv)
-                                        .filter(path -> path != null && !path.isEmpty()),
-                                SYSTEM_CA_BUNDLES.stream())
-                        .map(Path::of)
-                        .filter(Files::isReadable)
-                        .findFirst()
-                        .map(path -> new TlsFiles(TlsFile.systemCas(path), certificate, key))
-                        .orElse(this);
     }
 
     /**
@@ -255,19 +232,26 @@ public record TlsFiles(
         if (trust == Trust.ANY) {
             return new TrustManager[] {new TrustAllManager()};
         }
+        var managers = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+        managers.init(trust == Trust.CA || ca != null ? storeOf(authorities) : systemStore());
+        var standard = (X509ExtendedTrustManager) managers.getTrustManagers()[0];
+        return new TrustManager[] {trust == Trust.CA ? standard : new UnderscoreTrustManager(standard)};
+    }
+
+    /** Returns null, which selects the Java runtime's CAs, if the system has none. */
+    private static @Nullable KeyStore systemStore() throws IOException, GeneralSecurityException {
+        SystemCas system = SystemCas.of(System.getenv());
+        Set<X509Certificate> authorities = system.read();
+        return authorities.isEmpty() && !system.isOverridden() ? null : storeOf(authorities);
+    }
+
+    private static KeyStore storeOf(Collection<X509Certificate> authorities)
+            throws IOException, GeneralSecurityException {
         KeyStore store = emptyStore();
         for (X509Certificate authority : authorities) {
             store.setCertificateEntry("ca" + store.size(), authority);
         }
-        var managers = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-        if (trust == Trust.CA) {
-            managers.init(store);
-            return managers.getTrustManagers();
-        }
-        // A null store selects the Java runtime's certificate authorities.
-        managers.init(ca == null ? null : store);
-        var standard = (X509ExtendedTrustManager) managers.getTrustManagers()[0];
-        return new TrustManager[] {new UnderscoreTrustManager(standard)};
+        return store;
     }
 
     private List<X509Certificate> authorities() throws IOException {
@@ -306,9 +290,7 @@ public record TlsFiles(
         var files = new ArrayList<Path>();
         for (Path entry : entries) {
             if (Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)) {
-                if (ca.isRecursive()) {
-                    files.addAll(filesUnder(ca, entry));
-                }
+                files.addAll(filesUnder(ca, entry));
             } else if (Files.isRegularFile(entry)
                     && (directory.equals(ca.path()) || Pem.hasCertificate(ca.option(), entry))) {
                 files.add(entry);

@@ -6,6 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.Map;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -77,12 +80,63 @@ class TlsFilesTest {
 
         openSsl.concatenate("cas/a/b/root.pem", "root");
         assertAuthorityIsRoot(files);
-        var system = new TlsFiles(TlsFile.systemCas(link), null, null);
-        assertThatThrownBy(system::paths).hasMessageContaining("the directory contains no");
 
         Files.writeString(cas.resolve("a/bad.pem"), "-----BEGIN CERTIFICATE-----AAAA-----END CERTIFICATE-----");
         assertThatThrownBy(() -> files.load(TlsFiles.Trust.CA))
                 .hasMessageContaining(link + "/a/bad.pem: failed to parse");
+    }
+
+    @Test
+    void systemCasCombineTheBundleWithTheDirectoriesAndSkipWhatIsUnusable() throws IOException {
+        Path bundle = openSsl.concatenate("bundle.pem", "root");
+        Files.writeString(
+                bundle, "-----BEGIN CERTIFICATE-----AAAA-----END CERTIFICATE-----\n" + Files.readString(bundle));
+        Path first = openSsl.concatenate("first/other.pem", "other").getParent();
+        Path second = openSsl.concatenate("second/middle.pem", "middle").getParent();
+        openSsl.concatenate("first/nested/leaf.pem", "leaf");
+        Files.writeString(first.resolve("notes.txt"), "no certificate");
+        Files.createSymbolicLink(first.resolve("dangling"), directory.resolve("none"));
+        String directories = "%s::%s:%s".formatted(first, directory.resolve("none"), second);
+
+        assertThat(SystemCas.of(Map.of("SSL_CERT_FILE", bundle.toString(), "SSL_CERT_DIR", directories))
+                        .read())
+                .extracting(ca -> ca.getSubjectX500Principal().toString())
+                .containsExactly("CN=Root", "CN=Other", "CN=Middle");
+    }
+
+    @Test
+    void eachVariableReplacesOnlyItsHalfOfTheSystemCas() {
+        var defaults = SystemCas.of(Map.of("SSL_CERT_FILE", "", "SSL_CERT_DIR", ""));
+        var byIsDirectory = defaults.locations().stream().collect(Collectors.partitioningBy(Files::isDirectory));
+
+        assertThat(defaults.isOverridden()).isFalse();
+        assertThat(SystemCas.of(Map.of("SSL_CERT_FILE", "own")).locations())
+                .hasSize(1 + byIsDirectory.get(true).size())
+                .contains(Path.of("own"))
+                .containsAll(byIsDirectory.get(true));
+        assertThat(SystemCas.of(Map.of("SSL_CERT_DIR", "own")).locations())
+                .hasSize(1 + byIsDirectory.get(false).size())
+                .contains(Path.of("own"))
+                .containsAll(byIsDirectory.get(false));
+    }
+
+    /** A correction of a file's owner or mode does not change its modification time either. */
+    @Test
+    void clientRetriesFailedReloadOfUnchangedFiles() throws IOException {
+        Path file = openSsl.concatenate("renewed.pem", "other");
+        var tls = new ClientTls(
+                new TlsFiles(new TlsFile("ca_file", file), null, null),
+                true,
+                "",
+                new ClientTls.Options("ca", "cert", "key", "name"));
+        TlsFiles.Loaded first = tls.load();
+
+        Files.setLastModifiedTime(Files.writeString(file, ""), FileTime.fromMillis(0));
+        assertThat(tls.load()).isSameAs(first);
+
+        Files.setLastModifiedTime(openSsl.concatenate("renewed.pem", "root"), FileTime.fromMillis(0));
+        assertThat(tls.load().authority().getSubjectX500Principal()).hasToString("CN=Root");
+        assertThat(tls.load()).isSameAs(tls.load());
     }
 
     private static void assertAuthorityIsRoot(TlsFiles files) throws IOException {

@@ -33,6 +33,7 @@ import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.common.client.JdkHttpClients;
 import registry.common.net.GoUrl;
+import registry.common.net.IpAddresses;
 import registry.common.net.ProxyEnvironment;
 import registry.common.task.Clock;
 import registry.common.tls.TlsFiles;
@@ -174,8 +175,7 @@ final class JwksCache {
 
     private String download()
             throws IOException, GeneralSecurityException, InterruptedException, ExecutionException, TimeoutException {
-        var request =
-                HttpRequest.newBuilder(URI.create(method.config().jwksUrl())).build();
+        HttpRequest request = request(GoUrl.parse(method.config().jwksUrl()));
         HttpClient client = JdkHttpClients.forServer(request.uri(), sslContext(), ProxyEnvironment.SYSTEM);
         try {
             HttpResponse<String> response = client.sendAsync(
@@ -190,13 +190,23 @@ final class JwksCache {
         }
     }
 
+    /** Unlike Go's client, the JDK's ignores the credentials in a URL, and does not treat a wildcard as loopback. */
+    private static HttpRequest request(GoUrl url) {
+        String authority = IpAddresses.isAny(url.host())
+                ? IpAddresses.withPort(IpAddresses.loopbackIfAny(url.host()), url.port())
+                : url.authority();
+        var request = HttpRequest.newBuilder(URI.create(url.scheme() + "://" + authority + url.target()));
+        String authorization = url.authorization();
+        if (authorization != null) {
+            request.header("Authorization", authorization);
+        }
+        return request.build();
+    }
+
     private SSLContext sslContext() throws GeneralSecurityException, IOException {
         String caCert = method.config().jwksCaCert();
         if (caCert.isEmpty()) {
-            return TlsFiles.NONE
-                    .orSystemCas()
-                    .load(TlsFiles.Trust.CA_OR_RUNTIME)
-                    .context();
+            return TlsFiles.NONE.load(TlsFiles.Trust.CA_OR_SYSTEM).context();
         }
         KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
         trusted.load(null, null);

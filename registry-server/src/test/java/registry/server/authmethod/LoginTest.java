@@ -12,6 +12,7 @@ import static registry.server.authmethod.TestIssuer.signingInput;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.NullNode;
+import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpServer;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -67,6 +68,7 @@ final class LoginTest {
 
     private HttpServer jwksServer;
     private volatile byte[] jwks;
+    private volatile Headers jwksRequest;
     private final AtomicInteger fetches = new AtomicInteger();
     private String ruleId;
 
@@ -494,12 +496,26 @@ final class LoginTest {
         assertThat(fetches).hasValue(3);
     }
 
+    @Test
+    void sendsCredentialsOfJwksUrl() throws IOException {
+        useJwks(TRUSTED, "keys:p%40ss@0.0.0.0");
+
+        assertAccepted(TRUSTED.sign(claims()));
+        assertThat(jwksRequest.get("Authorization")).containsExactly("Basic a2V5czpwQHNz");
+        assertThat(jwksRequest.getFirst("Host")).startsWith("127.0.0.1:");
+    }
+
     private void useJwks(TestIssuer issuer) throws IOException {
+        useJwks(issuer, "127.0.0.1");
+    }
+
+    private void useJwks(TestIssuer issuer, String userAndHost) throws IOException {
         publish(issuer);
         jwksServer = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         jwksServer.createContext("/", exchange -> {
             try (exchange) {
                 byte[] body = jwks;
+                jwksRequest = exchange.getRequestHeaders();
                 fetches.incrementAndGet();
                 exchange.sendResponseHeaders(200, 0);
                 exchange.getResponseBody().write(body);
@@ -510,7 +526,7 @@ final class LoginTest {
                 "JWTValidationPubKeys",
                 List.of(),
                 "JWKSURL",
-                "http://127.0.0.1:" + jwksServer.getAddress().getPort()));
+                "http://" + userAndHost + ":" + jwksServer.getAddress().getPort()));
     }
 
     private void publish(TestIssuer... issuers) {
