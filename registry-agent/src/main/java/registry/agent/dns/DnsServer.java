@@ -10,6 +10,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedSelectorException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -29,6 +30,7 @@ import registry.agent.rpc.AgentCache;
 import registry.api.ApiException;
 import registry.common.limit.ClientQuota;
 import registry.common.limit.ConnectionLimiter;
+import registry.common.limit.LogRateLimiter;
 import registry.common.limit.MemoryBudget;
 import registry.common.limit.RequestFailureLog;
 import registry.common.os.FileDescriptorLimit;
@@ -67,6 +69,7 @@ public final class DnsServer implements AutoCloseable {
     private volatile DnsQueryHandler nonBlockingHandler;
     private final ExecutorService virtualThreads = Executors.newVirtualThreadPerTaskExecutor();
     private final ClientQuota waitingQueries = MemoryBudget.AUXILIARY.newQuota();
+    private final LogRateLimiter dropWarnings = new LogRateLimiter(Duration.ofSeconds(30));
     private final ConnectionLimiter<TcpConnection> connections = MemoryBudget.AUXILIARY.newLimiter(
             Math.min(MAX_CONNECTIONS, FileDescriptorLimit.share(1)), Integer.MAX_VALUE, TcpConnection::abort);
 
@@ -187,6 +190,10 @@ public final class DnsServer implements AutoCloseable {
                         answer(question, blockingHandler);
                     }
                 });
+            } else if (dropWarnings.allows("")) {
+                log.warn(
+                        "dropped DNS query because too many are waiting for a server or recursor: client={}",
+                        question.client());
             }
             return;
         } catch (RuntimeException e) {

@@ -43,6 +43,7 @@ import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.SimpleResolver;
 import org.xbill.DNS.Type;
+import registry.agent.CapturedLog;
 import registry.agent.rpc.AgentCache;
 import registry.api.ApiException;
 import registry.common.task.Clock;
@@ -437,6 +438,24 @@ class DnsServerTest {
         }
 
         await().untilAsserted(() -> assertThat(silent.waiting.get()).isBetween(1, DnsServer.MAX_CONNECTIONS));
+    }
+
+    @Test
+    void logsDroppedUdpQueries() throws Exception {
+        int port = start("", new SilentServers());
+        byte[] question =
+                DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
+        var packet = new DatagramPacket(question, question.length, InetAddress.getLoopbackAddress(), port);
+
+        try (var log = new CapturedLog(DnsServer.class);
+                var socket = new DatagramSocket()) {
+            await().pollInterval(Duration.ofMillis(10)).until(() -> {
+                for (int n = 0; n < 100; n++) {
+                    socket.send(packet);
+                }
+                return log.messages().stream().anyMatch(message -> message.startsWith("dropped DNS query"));
+            });
+        }
     }
 
     @Test

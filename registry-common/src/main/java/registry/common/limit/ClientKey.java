@@ -28,6 +28,11 @@ public final class ClientKey {
         }
     }
 
+    /** Returns the reason for rejecting a connection of a client that has reached its limit. */
+    public static String tooManyConnections(int limit) {
+        return "too many connections: the limit is " + limit + " for each IPv4 address or IPv6 /64 network";
+    }
+
     /**
      * Returns the map key for a client. An address is normalized with {@link #of}, and any other object is returned
      * unchanged.

@@ -5,6 +5,7 @@ import java.net.InetSocketAddress;
 import java.net.ProtocolException;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.Map;
 import java.util.Optional;
@@ -21,7 +22,9 @@ import registry.common.encryption.Admission;
 import registry.common.encryption.Admission.Role;
 import registry.common.encryption.HandshakeRejectedException;
 import registry.common.encryption.Keyring;
+import registry.common.limit.ClientKey;
 import registry.common.limit.ConnectionLimiter;
+import registry.common.limit.LogRateLimiter;
 import registry.common.limit.MemoryBudget;
 import registry.common.net.IpAddresses;
 import registry.common.os.FileDescriptorLimit;
@@ -43,6 +46,8 @@ import registry.common.os.ListenException;
 public final class Transport implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Transport.class);
 
+    private static final String REJECTED = "rejected incoming connection";
+
     private static final int MAX_CONNECTIONS_PER_CLIENT = 256;
 
     /** The memory of a connection during its handshake. */
@@ -61,6 +66,7 @@ public final class Transport implements AutoCloseable {
     private final Map<Byte, Protocol> protocols = new ConcurrentHashMap<>();
     private final @Nullable TransportTls tls;
     private final Keyring keys;
+    private final LogRateLimiter evictionWarnings = new LogRateLimiter(Duration.ofSeconds(30));
 
     /** The connections that are not authenticated yet. They can evict only each other. */
     private final ConnectionLimiter<Socket> handshakes;
@@ -94,7 +100,7 @@ public final class Transport implements AutoCloseable {
         this.handshakes = MemoryBudget.AUXILIARY.newLimiter(
                 FileDescriptorLimit.share(1), MAX_CONNECTIONS_PER_CLIENT, connections::discard);
         this.incoming = MemoryBudget.CONNECTIONS.newLimiter(
-                FileDescriptorLimit.share(2), MAX_CONNECTIONS_PER_CLIENT, connections::discard);
+                FileDescriptorLimit.share(2), MAX_CONNECTIONS_PER_CLIENT, this::evict);
         this.raft = new ConnectionLimiter<>(
                 Integer.MAX_VALUE, Integer.MAX_VALUE, MAX_RAFT_BYTES, _ -> true, connections::discard);
         this.tls = tls;
@@ -134,11 +140,25 @@ public final class Transport implements AutoCloseable {
     private void accept(Socket socket) throws IOException {
         int bytes = HANDSHAKE_BYTES + (tls == null ? 0 : TLS_BYTES);
         if (!handshakes.tryAcquire(socket.getInetAddress(), socket, bytes)) {
+            connections.reportRejection(REJECTED, tooManyConnections(), socket);
             socket.close();
             return;
         }
         connections.registerHandshake(socket, PeerDialer.MAX_HANDSHAKE_TIMEOUT_NANOS);
         Thread.ofVirtual().name("transport-handshake").start(() -> handshake(socket));
+    }
+
+    private static HandshakeRejectedException tooManyConnections() {
+        return new HandshakeRejectedException(ClientKey.tooManyConnections(MAX_CONNECTIONS_PER_CLIENT));
+    }
+
+    private void evict(Socket socket) {
+        if (evictionWarnings.allows("")) {
+            log.warn(
+                    "closed an RPC connection to make room for others; raise REGISTRY_HEAP or the open file limit: address={}",
+                    socket.getRemoteSocketAddress());
+        }
+        connections.discard(socket);
     }
 
     private void chargeHandshake(Socket socket, long bytes) {
@@ -183,7 +203,7 @@ public final class Transport implements AutoCloseable {
                     socket.getInetAddress(),
                     socket,
                     PeerConnection.CONNECTION_BYTES + (stream.tls() == null ? 0 : TLS_BYTES))) {
-                throw new ProtocolException("too many connections from this address");
+                throw tooManyConnections();
             }
             stream.write(connections.handshake(protocol, peerHandshake.from()));
             connections.start(
@@ -200,7 +220,7 @@ public final class Transport implements AutoCloseable {
                     socket.getRemoteSocketAddress(),
                     e.toString());
             if (e instanceof HandshakeRejectedException) {
-                connections.reportRejection("rejected incoming connection", e, socket);
+                connections.reportRejection(REJECTED, e, socket);
             }
         } finally {
             handshakes.release(socket.getInetAddress(), socket);

@@ -458,6 +458,7 @@ class TransportTest {
             }
             many.getLast().setSoTimeout(5000);
             assertThat(isClosedByPeer(many.getLast())).isTrue();
+            assertLimitIsReported("127.0.0.1");
             try (Socket other = sendPartialRequest("127.0.0.2", 1, 1)) {
                 assertThat(other.getInputStream().read()).isNotNegative();
             }
@@ -466,6 +467,30 @@ class TransportTest {
                 socket.close();
             }
         }
+    }
+
+    @Test
+    void reportsRejectionOfAgentBeyondTheLimitPerClient() throws Exception {
+        server = newTransport("c1", clientProtocol("server"));
+        address = server.listen(new InetSocketAddress("127.0.0.1", 0));
+        // Repeat, because the server closes silent connections after a few seconds.
+        await().until(() -> {
+            for (int n = 0; n < 257; n++) {
+                try {
+                    opened.add(sendPartialRequest("127.0.0.2", 1, 1));
+                } catch (IOException rejected) {
+                    return true;
+                }
+            }
+            return false;
+        });
+
+        assertLimitIsReported("127.0.0.2");
+    }
+
+    private void assertLimitIsReported(String client) {
+        assertThat(server.rejectionReason(List.of(client + ":1")))
+                .hasValue("too many connections: the limit is 256 for each IPv4 address or IPv6 /64 network");
     }
 
     @Test

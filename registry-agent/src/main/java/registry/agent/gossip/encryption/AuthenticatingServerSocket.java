@@ -58,6 +58,8 @@ final class AuthenticatingServerSocket extends ServerSocket {
                 continue;
             }
             if (!sockets.handshakes.tryAcquire(socket.getInetAddress(), socket, GossipSocket.HANDSHAKE_BYTES)) {
+                sockets.logRejection(
+                        "rejected gossip connection", socket.getInetAddress(), GossipSockets.tooManyConnections());
                 socket.closeQuietly();
                 continue;
             }

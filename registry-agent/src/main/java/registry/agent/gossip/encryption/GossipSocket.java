@@ -91,7 +91,10 @@ final class GossipSocket extends Socket {
     private void startSession(Session newSession) throws IOException {
         InetAddress peer = getInetAddress();
         sockets.handshakes.release(peer, this);
-        if (!sockets.sessions.tryAcquire(peer, this, SESSION_BYTES) || isClosed()) {
+        if (!sockets.sessions.tryAcquire(peer, this, SESSION_BYTES)) {
+            throw GossipSockets.tooManyConnections();
+        }
+        if (isClosed()) {
             throw new SocketException("too many gossip connections");
         }
         session = newSession;

@@ -20,6 +20,7 @@ import registry.common.encryption.Handshake;
 import registry.common.encryption.HandshakeRejectedException;
 import registry.common.encryption.Keyring;
 import registry.common.harness.DropList;
+import registry.common.limit.ClientKey;
 import registry.common.limit.ConnectionLimiter;
 import registry.common.limit.LogRateLimiter;
 import registry.common.limit.MemoryBudget;
@@ -123,6 +124,10 @@ public final class GossipSockets extends DefaultSocketFactory {
             String address = peer == null ? "unknown" : peer.getHostAddress();
             log.warn("{}: address={} reason=\"{}\"", event, address, error.getMessage());
         }
+    }
+
+    static HandshakeRejectedException tooManyConnections() {
+        return new HandshakeRejectedException(ClientKey.tooManyConnections(MAX_CONNECTIONS_PER_ADDRESS));
     }
 
     static void schedule(Duration delay, Runnable task) {

@@ -29,6 +29,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import registry.agent.CapturedLog;
 import registry.common.encryption.GossipKey;
 import registry.common.encryption.Handshake;
 import registry.common.encryption.HandshakeRejectedException;
@@ -327,9 +328,12 @@ class GossipSocketsTest {
             connectFrom(host, LOOPBACK);
         }
         await().until(() -> host.admitted.size() == 512);
-        Socket oneMore = connectFrom(host, LOOPBACK);
-        oneMore.setSoTimeout((int) WAKEUP_TIMEOUT.toMillis());
-        assertThat(isClosedByPeer(oneMore)).isTrue();
+        try (var log = new CapturedLog(GossipSockets.class)) {
+            Socket oneMore = connectFrom(host, LOOPBACK);
+            oneMore.setSoTimeout((int) WAKEUP_TIMEOUT.toMillis());
+            assertThat(isClosedByPeer(oneMore)).isTrue();
+            assertThat(log.messages()).anyMatch(message -> message.contains("the limit is 512"));
+        }
         connectFrom(host, InetAddress.ofLiteral("127.0.0.2"));
         await().until(() -> host.admitted.size() == 513);
     }
