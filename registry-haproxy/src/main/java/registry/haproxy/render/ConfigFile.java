@@ -195,7 +195,7 @@ public final class ConfigFile {
         try {
             for (Path file : new ConfigFile(haproxy).configFiles()) {
                 if (!file.equals(haproxy.installation().config()) && Files.exists(file)) {
-                    text.append(Files.readString(file, StandardCharsets.ISO_8859_1))
+                    text.append(new String(Files.readAllBytes(file), StandardCharsets.UTF_8))
                             .append('\n');
                 }
             }

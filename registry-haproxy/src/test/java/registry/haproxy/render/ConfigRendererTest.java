@@ -9,6 +9,7 @@ import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -268,6 +269,19 @@ class ConfigRendererTest {
                 .startsWith("haproxy -c: \"server srv1 127.0.0.1:1 id 1 weight 1 nothing check")
                 .contains("unknown keyword 'nothing'")
                 .doesNotContain(".check");
+    }
+
+    /** Otherwise, a change to a CA file with such a path is not detected. */
+    @Test
+    void readsOtherFilesAsUtf8AndToleratesInvalidBytes() throws IOException {
+        String section = "frontend site\n    bind :443 ssl ca-file /etc/büro.pem\n";
+        Path own = Files.writeString(directory.resolve("own.cfg"), "# Büro\n", StandardCharsets.ISO_8859_1);
+        Files.writeString(own, section, StandardOpenOption.APPEND);
+        ControllerConfig config = ConfigReader.parse(
+                directory.resolve("in.yaml"),
+                "haproxy: {config: web.cfg, files: [own.cfg, web.cfg]}\nservices: {web: {}}\n");
+
+        assertThat(new ConfigRenderer(config).otherFiles()).contains(section);
     }
 
     private String global(String line) {
