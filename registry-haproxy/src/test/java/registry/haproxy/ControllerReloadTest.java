@@ -100,6 +100,27 @@ final class ControllerReloadTest extends ControllerFixture {
         }
     }
 
+    /** The old worker finds no frontend to forward to, and uses its own servers. */
+    @Test
+    void idleClientDoesNotReachFrontendThatTakesOverAnotherAddress() throws Exception {
+        try (var site = new BackendServer("site");
+                var admin = new BackendServer("admin")) {
+            registry.put("web", "w1", "127.0.0.1", site.port());
+            registry.put("admin", "a1", "127.0.0.1", admin.port());
+            int other = RealHaproxy.freePort();
+            start("web: {bind: ['127.0.0.1:%d', '127.0.0.1:%d']}".formatted(other, frontend));
+            awaitSavedState(site.port(), Slot::isUp);
+            try (Socket client = connect()) {
+                controller.updateConfig(config(
+                        "web: {bind: '127.0.0.1:%d'}\nadmin: {bind: '127.0.0.1:%d'}".formatted(frontend, other)));
+
+                String last = await().until(() -> request(client, "/", ""), text -> text.contains("connection: close"));
+
+                assertThat(last).startsWith("HTTP/1.1 200").endsWith("site");
+            }
+        }
+    }
+
     /**
      * After a reload, each client must still reach the server that its cookie names. The rules of the {@code listen}
      * section must be applied once.

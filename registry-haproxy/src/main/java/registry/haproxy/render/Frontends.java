@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -24,9 +25,9 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
  *
  * <p>Plain HAProxy closes idle client connections at a reload, which fails a request that a client sends at that
  * moment. A <em>forwarding</em> frontend leaves them open for one more request. The old worker no longer learns of
- * changes, so it passes that request through a UNIX socket to the frontend that has the same address in the current
- * worker. If there is none, as during a graceful stop, the connection is refused and HAProxy redispatches the request
- * to the old worker's servers.
+ * changes, so it passes that request through a UNIX socket to the frontend that has the same {@code bind} lines in the
+ * current worker. If there is none, as during a graceful stop, the connection is refused and HAProxy redispatches the
+ * request to the old worker's servers.
  *
  * <p>Variables, timeouts and TLS details do not cross the socket. A frontend therefore forwards only if the user has
  * added no line to it or to any backend that it selects.
@@ -60,8 +61,9 @@ final class Frontends {
             @Nullable BindTls tls,
             List<String> userLines,
             boolean forwards) {
+        /** Any address, option or TLS setting can decide which clients may reach the frontend. */
         String socketName() {
-            return "forward " + bind.getFirst().replaceFirst(" .*", "");
+            return "forward " + new TreeSet<>(bind) + Frontends.tls(this);
         }
     }
 

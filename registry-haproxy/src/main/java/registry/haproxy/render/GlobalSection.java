@@ -2,10 +2,14 @@ package registry.haproxy.render;
 
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import registry.common.util.Sha256;
 import registry.haproxy.config.ConfigTemplate;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
@@ -13,6 +17,9 @@ import registry.haproxy.runtime.AdminSocket;
 
 /** The user's global directives from all sources, and the lines that depend on them. */
 final class GlobalSection {
+    private static final Pattern SECTION_OR_SOCKET = Pattern.compile(
+            "(?m)^(?:frontend|peers) (\\S+?)(?::standby)?$|^ +bind (\\S+/registry-\\p{XDigit}+\\.sock) ");
+
     private final HaproxyConfig haproxy;
     private final boolean hasOtherFiles;
 
@@ -112,6 +119,28 @@ final class GlobalSection {
                 .toList();
     }
 
+    /**
+     * Returns an error if two frontends of a rendered configuration bind the same internal socket, which HAProxy would
+     * accept, or else null. A socket's hash is short to fit the limit on its path, so the name of a published service
+     * can be chosen to collide with another.
+     */
+    static @Nullable String sharedSocketError(String text) {
+        Map<String, String> owners = new HashMap<>();
+        String section = "";
+        for (MatchResult line : SECTION_OR_SOCKET.matcher(text).results().toList()) {
+            if (line.group(1) != null) {
+                section = line.group(1);
+                continue;
+            }
+            String other = owners.putIfAbsent(line.group(2), section);
+            if (other != null) {
+                return "%s and %s would share the socket %s; rename the service, or change the frontend's bind"
+                        .formatted(other, section, line.group(2));
+            }
+        }
+        return null;
+    }
+
     private String socketDirectory() {
         return last("chroot")
                 .map(line -> line.substring("chroot".length()).strip())
@@ -120,7 +149,8 @@ final class GlobalSection {
 
     // Abstract sockets are not used, because they make HAProxy 2.6 exit when a reload fails.
     private String socketFile(String name) {
-        byte[] identity = (haproxy.installation().config() + " " + name).getBytes(StandardCharsets.UTF_8);
-        return "/registry-" + Sha256.hex(identity, 4) + ".sock";
+        String identity =
+                haproxy.installation().config() + " " + haproxy.installation().socket() + " " + name;
+        return "/registry-" + Sha256.hex(identity.getBytes(StandardCharsets.UTF_8), 4) + ".sock";
     }
 }

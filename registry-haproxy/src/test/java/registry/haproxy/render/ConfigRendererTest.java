@@ -15,6 +15,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -179,6 +180,41 @@ class ConfigRendererTest {
         String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
         assertThat(text.contains("idle-close-on-response")).isEqualTo(forwards);
         assertThat(text.contains("use-server")).isEqualTo(forwards);
+    }
+
+    /** An old worker has the first configuration, and the current worker the second. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    a: {bind: ':80'}                        | b: {bind: ':80', balance: leastconn}                  | true
+                    a: {bind: [':80', ':81']}               | a: {bind: [':81', ':80']}                             | true
+                    a: {bind: ':80 interface eth0'}         | a: {bind: ':80 interface eth1'}                       | false
+                    a: {bind: ':80 namespace outer'}        | a: {bind: ':80'}                                      | false
+                    a: {bind: '[::]:80 v4v6'}               | a: {bind: '[::]:80 v6only'}                           | false
+                    a: {bind: [':80', ':81']}               | a: {bind: ':80'}                                      | false
+                    a: {bind: ':80'}                        | a: {bind: ':80', tls: {certificate: c}}               | false
+                    a: {bind: ':80', tls: {certificate: c}} | a: {bind: ':80', tls: {certificate: c, client_ca: d}} | false
+                    """)
+    void forwardsOnlyToFrontendThatAcceptsTheSameClients(String old, String current, boolean forwards) {
+        List<Path> before = new ConfigRenderer(config("  " + old)).sockets();
+        List<Path> after = new ConfigRenderer(config("  " + current)).sockets();
+        assertThat(before.equals(after)).isEqualTo(forwards);
+    }
+
+    @Test
+    void frontendsOnOnePortAndDifferentInterfacesHaveTheirOwnSockets() {
+        ControllerConfig config = config("  a: {bind: ':80 interface eth0'}\n  b: {bind: ':80 interface eth1'}");
+        assertThat(new ConfigRenderer(config).sockets()).hasSize(3).doesNotHaveDuplicates();
+    }
+
+    /** Containers can have the same configuration path and addresses, and share a volume for their sockets. */
+    @Test
+    void loadBalancersWithOneSocketDirectoryHaveTheirOwnSockets() {
+        String text = "haproxy: {socket: %s}\nservices: {web: {bind: ':80', backup: dc2}}";
+        List<Path> sockets = Stream.of("a.sock", "b.sock")
+                .map(socket -> ConfigReader.parse(directory.resolve("in.yaml"), text.formatted(socket)))
+                .flatMap(config -> new ConfigRenderer(config).sockets().stream())
+                .toList();
+        assertThat(sockets).hasSize(6).doesNotHaveDuplicates();
     }
 
     /** A long-lived connection must not keep an old worker running forever. */
