@@ -11,6 +11,7 @@ import com.fasterxml.jackson.databind.node.IntNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -21,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
@@ -236,7 +238,7 @@ public final class ConfigReader {
         Set<String> frontendKeys = new HashSet<>();
         for (FrontendConfig frontend : config.frontends()) {
             frontendKeys.add(frontend.key());
-            checkUnique(owners, "frontends." + frontend.key(), "bind", frontend.bind());
+            checkBinds(owners, "frontends." + frontend.key(), frontend.bind());
             if (frontend.bind().isEmpty() && config.haproxy().generated().template() == null) {
                 document.addError(
                         "frontends." + frontend.key() + ".bind", "missing: set the address that HAProxy listens on");
@@ -270,7 +272,7 @@ public final class ConfigReader {
                                 + service.key()
                                 + "\"");
             }
-            checkUnique(owners, path, "bind", service.listener().bind());
+            checkBinds(owners, path, service.listener().bind());
             validateSplit(path, service.balancing().split());
             service.routes().forEach(route -> checkRoute(path, service, route, frontendKeys, owners));
         }
@@ -347,6 +349,50 @@ public final class ConfigReader {
                         "has no effect, because an earlier subset already matches every instance "
                                 + "that this subset selects");
             }
+        }
+    }
+
+    /** HAProxy accepts two frontends on one address, and the kernel then divides the connections between them. */
+    private void checkBinds(Map<String, String> owners, String path, List<String> binds) {
+        for (String bind : binds) {
+            for (String socket : listeningSockets(bind)) {
+                String owner = owners.putIfAbsent("bind " + socket, path);
+                if (owner != null && !owner.equals(path)) {
+                    document.addError(path, "bind \"%s\" is already used by %s".formatted(bind, owner));
+                    break;
+                }
+            }
+        }
+    }
+
+    /** Returns a canonical name for each socket that a {@code bind} value opens. */
+    private static List<String> listeningSockets(String bind) {
+        List<String> words = List.of(bind.split(" +"));
+        String address = words.getFirst();
+        if (address.startsWith("/")) {
+            return List.of(Path.of(address).normalize().toString());
+        }
+        int colon = address.lastIndexOf(':');
+        String host = address.substring(0, colon).replaceFirst("^\\*?$", "0.0.0.0");
+        var scope = new StringBuilder(canonicalHost(host));
+        for (String option : List.of("interface", "namespace")) {
+            int value = words.lastIndexOf(option) + 1;
+            scope.append(' ').append(value > 0 && value < words.size() ? words.get(value) : "");
+        }
+        List<Integer> range = Stream.of(address.substring(colon + 1).split("-"))
+                .map(Integer::valueOf)
+                .toList();
+        return IntStream.rangeClosed(range.getFirst(), range.getLast())
+                .mapToObj(port -> scope + " " + port)
+                .toList();
+    }
+
+    private static String canonicalHost(String host) {
+        try {
+            return InetAddress.ofLiteral(host).getHostAddress();
+        } catch (IllegalArgumentException e) {
+            // HAProxy's validation reports an invalid address.
+            return host;
         }
     }
 

@@ -80,6 +80,11 @@ class ConfigReaderTest {
                     services: {web: {bind: ':80', check: {path: "/ b"}}} | services.web.check.path: expected a URL path, found "/ b"
                     services: {web: {bind: ':80', server_options: enabled}} | services.web.server_options: expected one line without id, weight, disabled, enabled
                     services: {web: {bind: ':80'}, b: {bind: ':80'}} | services.b: bind ":80" is already used by services.web
+                    services: {web: {bind: ':80'}, b: {bind: '*:80'}} | services.b: bind "*:80" is already used by services.web
+                    services: {web: {bind: ':80'}, b: {bind: '0.0.0.0:80 accept-proxy'}} | services.b: bind "0.0.0.0:80 accept-proxy" is already used by services.web
+                    services: {web: {bind: '[::1]:80'}, b: {bind: '[0::1]:79-81'}} | services.b: bind "[0::1]:79-81" is already used by services.web
+                    services: {web: {bind: ':80 interface a'}, b: {bind: ':80 tfo interface  a'}} | is already used by services.web
+                    services: {web: {bind: '/a.sock'}, b: {bind: '//a.sock interface a'}} | is already used by services.web
                     services: {web: {bind: ':80'}, web: {bind: ':81'}} | Duplicate field 'web'
                     services: {web: &a {bind: ':80'}, b: *a}       | YAML aliases are not supported
                     services: {web: {route: {}}}                   | services.web.route.frontend: missing
@@ -232,5 +237,19 @@ class ConfigReaderTest {
         assertThatThrownBy(() -> ConfigReader.parse(Path.of(file), text))
                 .hasMessageContaining(file + ":1")
                 .hasMessageNotContainingAny("4711", "hush");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        ":80, 10.0.0.1:80",
+        ":80, [::]:80 v6only",
+        ":80-89, :90-99",
+        ":80, :80 interface eth0",
+        ":80 namespace a, :80 namespace b",
+        "/a.sock, /b.sock"
+    })
+    void acceptsFrontendsThatReceiveDifferentConnections(String first, String second) {
+        String text = "services: {a: {bind: '%s'}, b: {bind: '%s'}}".formatted(first, second);
+        assertThat(ConfigReader.parse(Path.of("/in.yaml"), text).services()).hasSize(2);
     }
 }
