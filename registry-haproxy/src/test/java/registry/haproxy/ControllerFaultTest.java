@@ -62,7 +62,7 @@ final class ControllerFaultTest extends ControllerFixture {
     @Test
     void maintenanceRemovesCriticalInstanceThatOnEmptyHasKept() throws Exception {
         registry.put("web", "w1", "127.0.0.1", 20001);
-        start(web(""));
+        start(web("on_empty: keep"));
         awaitServing(20001);
         registry.putWithCheck("web", "w1", 20001, "service:w1", "critical");
         await().until(() -> status().contains("\"stale\": true"));

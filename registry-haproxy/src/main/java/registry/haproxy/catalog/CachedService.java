@@ -248,6 +248,15 @@ final class CachedService {
                                 each.leftAt != null && each.isReplacedBy(other.known.get(each.server.endpoint())));
     }
 
+    /** Forgets an instance if the last response listed it as failing, and returns whether it did. */
+    boolean forgetIfCritical(Endpoint endpoint) {
+        KnownInstance instance = known.get(endpoint);
+        return instance != null
+                && instance.hasFailed
+                && instance.missingSince == null
+                && known.remove(endpoint, instance);
+    }
+
     private String name() {
         return service == null ? query : service.service();
     }
@@ -407,6 +416,8 @@ final class CachedService {
                 var instance = new KnownInstance(server, Instant.EPOCH);
                 instance.drainingSince = row.drainingSince();
                 instance.leftAt = row.draining() ? null : saved.emptySince();
+                // A missing instance is saved only after a loss of data.
+                instance.hasFailed = instance.leftAt != null && saved.index() != DATA_LOST_INDEX;
                 cached.known.put(endpoint, instance);
             }
         }

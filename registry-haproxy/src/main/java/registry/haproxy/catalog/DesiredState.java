@@ -154,6 +154,17 @@ public final class DesiredState {
         return changed;
     }
 
+    /**
+     * Records that HAProxy has a server down because the connection failed. If the instance is also critical, its
+     * process has probably ended, and whatever listens on its address next may be another program. Unless
+     * {@code on_empty} is set, the instance is therefore forgotten until a response lists it as healthy.
+     *
+     * @return whether the instance was forgotten
+     */
+    public synchronized boolean recordFailedConnection(ServiceConfig service, Endpoint endpoint) {
+        return service.retention().dropsCritical() && entryFor(service).forgetIfCritical(endpoint);
+    }
+
     /** Removes all services other than the given ones. */
     public synchronized void retainServices(List<ServiceConfig> retained) {
         services.keySet().retainAll(retained.stream().map(ServiceConfig::key).toList());

@@ -138,7 +138,7 @@ public final class ConfigReader {
             if (service.get("single_writer").booleanValue()) {
                 IneffectiveSettings.IMPLIED_BY_SINGLE_WRITER.forEach(service::put);
             }
-            service.put("drops_critical", service.has("backup") && !service.has("on_empty"));
+            service.put("drops_critical", !service.has("on_empty"));
             service.putIfAbsent("on_empty", TextNode.valueOf("keep"));
             JsonNode onEmpty = service.get("on_empty");
             service.put(
@@ -183,9 +183,7 @@ public final class ConfigReader {
         String standby = key + (key.contains(":") ? ":" : "-") + backup;
         if (backup != null && !keys.contains(backup)) {
             expanded.add(service.deepCopy().put("key", standby).put("datacenter", backup));
-            ((ObjectNode) expanded.get(1))
-                    .put("drops_critical", false)
-                    .remove(List.of("backup", "bind", "tls", "route", "frontend"));
+            ((ObjectNode) expanded.get(1)).remove(List.of("backup", "bind", "tls", "route", "frontend"));
         }
         service.put("standby", expanded.size() == 1 ? backup : standby);
         return expanded;

@@ -285,8 +285,8 @@ public record ControllerConfig(
      * The periods for which instances stay in use after they are no longer selected.
      *
      * @param onEmpty how long the last known instances are kept when no instance is healthy
-     * @param dropsCritical whether {@code onEmpty} excludes the instances that have failed a check while the backup is
-     *     healthy
+     * @param dropsCritical whether {@code on_empty} is unset. A critical instance is then not kept while the backup is
+     *     healthy, or after HAProxy has failed to connect to it.
      */
     public record Retention(Duration onEmpty, boolean dropsCritical, Duration drain) {}
 

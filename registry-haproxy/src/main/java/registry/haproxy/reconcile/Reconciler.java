@@ -219,6 +219,10 @@ public final class Reconciler implements AutoCloseable {
             haproxy.version()
                     .filter(version -> !version.equals(renderer.haproxyVersion()))
                     .ifPresent(version -> renderer = new ConfigRenderer(renderer.config(), version));
+            Worker worker = seen.worker();
+            if (worker != null) {
+                forgetDeadInstances(worker);
+            }
             boolean hasWaited = now - configuredAt >= FIRST_RESPONSE_TIMEOUT.toNanos();
             var plan = new Planner(renderer, seen, reload, history).plan(desired.views(watched), hasWaited, now);
             lastPlan = plan;
@@ -237,6 +241,29 @@ public final class Reconciler implements AutoCloseable {
         }
         report(problems, now);
         return isBusy ? BUSY_INTERVAL : PASS_INTERVAL;
+    }
+
+    /**
+     * Reports failed connections to the desired state. {@link SlotHistory} has removed the results of a slot's former
+     * instances from the snapshot.
+     */
+    private void forgetDeadInstances(Worker worker) {
+        for (ServiceConfig service : watched) {
+            for (Slot slot : worker.allServers().getOrDefault(HeldSelectors.backendKey(service.key()), List.of())) {
+                if (slot.isDownWithFailedConnection()
+                        && slot.isManaged()
+                        && desired.recordFailedConnection(service, slot.endpoint())) {
+                    if (changeLog.allows(service.key() + " " + slot.endpoint())) {
+                        log.info(
+                                "forgot critical instance after a failed connection: service={} address={}",
+                                service.key(),
+                                slot.endpoint());
+                    }
+                    // Until the state is saved, a crash would bring the instance back.
+                    monitor.wake();
+                }
+            }
+        }
     }
 
     /** Applies a plan, and returns whether the next pass should follow soon. */

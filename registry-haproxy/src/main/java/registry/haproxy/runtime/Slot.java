@@ -58,6 +58,9 @@ public record Slot(
     private static final int AGENT_ENABLED = 0x04;
     // These are L4OK, L6OK, L7OKD and PROCOK in HAProxy's enum healthcheck_status.
     private static final Set<Integer> PASSED = Set.of(6, 9, 15, 20);
+    // These are L4TOUT and L4CON in the same enum.
+    private static final int CONNECTION_TIMED_OUT = 7;
+    private static final int CONNECTION_FAILED = 8;
     // This is the srv_op_state value SRV_ST_STARTING.
     private static final int STARTING = 1;
     private static final Pattern SLOT_NAME = Pattern.compile("srv[0-9]{1,5}");
@@ -118,8 +121,8 @@ public record Slot(
     /** Returns why the last health check failed, or empty if it passed or has no description. */
     public Optional<String> checkFailureReason() {
         return switch (checkStatus) {
-            case 7, 12 -> Optional.of("timed out");
-            case 8 -> Optional.of("connection failed");
+            case CONNECTION_TIMED_OUT, 12 -> Optional.of("timed out");
+            case CONNECTION_FAILED -> Optional.of("connection failed");
             case 10 -> Optional.of("TLS handshake timed out");
             case 11 -> Optional.of("TLS handshake failed");
             case 13 -> Optional.of("invalid response");
@@ -130,7 +133,12 @@ public record Slot(
 
     /** Returns whether the last health check failed to open a TCP connection. */
     public boolean isUnreachable() {
-        return checkStatus == 7 || checkStatus == 8;
+        return checkStatus == CONNECTION_TIMED_OUT || checkStatus == CONNECTION_FAILED;
+    }
+
+    /** Returns whether the server is down because a connection failed, as opposed to timing out. */
+    public boolean isDownWithFailedConnection() {
+        return isInService() && !isUp() && checkStatus == CONNECTION_FAILED;
     }
 
     /**
@@ -194,7 +202,8 @@ public record Slot(
         return ServerStateParser.parse(reply, _ -> true);
     }
 
-    boolean isManaged() {
+    /** Returns whether this is a regular or reserve slot, as opposed to a user-defined server. */
+    public boolean isManaged() {
         return SLOT_NAME.matcher(name).matches();
     }
 }

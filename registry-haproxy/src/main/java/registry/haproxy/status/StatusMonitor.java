@@ -75,6 +75,11 @@ public final class StatusMonitor implements AutoCloseable {
         loop.start();
     }
 
+    /** Saves the state and updates the report without waiting for the next interval. */
+    public void wake() {
+        loop.wake();
+    }
+
     /** Announces a reload, during which HAProxy stops or pauses its frontends. */
     public void expectReload() {
         isLoading = true;

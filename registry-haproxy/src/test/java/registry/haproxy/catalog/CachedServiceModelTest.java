@@ -6,6 +6,7 @@ import java.net.InetAddress;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
@@ -41,23 +42,29 @@ class CachedServiceModelTest {
 
     private record Response(long second, long index, List<State> states) {}
 
+    /** A failed connection to an instance, which HAProxy reported after a response. */
+    private record FailedConnection(int response, int id) {}
+
     private final List<Response> history = new ArrayList<>();
+    private final Set<FailedConnection> failedConnections = new HashSet<>();
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
                     on_empty: keep              | 1000000 | true
                     on_empty: drop              | 0       | true
                     on_empty: {after: 30s}      | 30      | true
+                    slots: 3                    | 1000000 | false
                     backup: dc2                 | 1000000 | false
                     backup: dc2, on_empty: keep | 1000000 | true
                     """)
-    void servesSameInstancesAsModel(String settings, int keepSeconds, boolean ignoresBackup) {
+    void servesSameInstancesAsModel(String settings, int keepSeconds, boolean isExplicit) {
         String text = "services: {web: {bind: ':80', " + settings + "}}";
         ServiceConfig config =
                 ConfigReader.parse(Path.of("/in.yaml"), text).services().getFirst();
         var random = new SplittableRandom(SEED);
         for (int run = 0; run < 200; run++) {
             history.clear();
+            failedConnections.clear();
             var cached = new CachedService("query", false);
             cached.service = config;
             var states = new ArrayList<>(List.of(State.HEALTHY, State.HEALTHY, State.MISSING));
@@ -74,13 +81,24 @@ class CachedServiceModelTest {
                 for (int read = 0; read < 2; read++) {
                     now += read * DELAY_SECONDS[random.nextInt(DELAY_SECONDS.length)];
                     Instant time = Instant.ofEpochSecond(now);
-                    boolean hasHealthyBackup = random.nextBoolean();
-                    boolean keepsCritical = ignoresBackup || !hasHealthyBackup;
+                    boolean hasHealthyBackup = settings.contains("backup") && random.nextBoolean();
+                    boolean keepsCritical = isExplicit || !hasHealthyBackup;
+                    if (!isExplicit && random.nextInt(4) == 0) {
+                        int id = random.nextInt(INSTANCES);
+                        failedConnections.add(new FailedConnection(last(), id));
+                        cached.forgetIfCritical(server(id, false).endpoint());
+                    }
                     List<DesiredServer> expected = expected(now, keepSeconds, keepsCritical);
                     assertServes(cached.view(config, hasHealthyBackup, time), expected, now);
                     expected.removeIf(server -> !survivesRestart(server));
                     CachedService restarted = CachedService.restore(cached.save(hasHealthyBackup, time));
                     assertServes(restarted.view(config, hasHealthyBackup, time), expected, now);
+                    if (!isExplicit) {
+                        // After a restart, the cause of the keeping is known only if no data was lost.
+                        expected.forEach(server -> restarted.forgetIfCritical(server.endpoint()));
+                        expected.removeIf(server -> !server.draining() && !hasHealthy(last()) && !isDataLost(last()));
+                        assertServes(restarted.view(config, hasHealthyBackup, time), expected, now);
+                    }
                 }
             }
         }
@@ -88,7 +106,7 @@ class CachedServiceModelTest {
 
     private void assertServes(DesiredState.View view, List<DesiredServer> expected, long now) {
         assertThat(Set.copyOf(view.instances()))
-                .as("at %d after %s with seed %d", now, history, SEED)
+                .as("at %d after %s and %s with seed %d", now, history, failedConnections, SEED)
                 .isEqualTo(Set.copyOf(expected));
     }
 
@@ -130,6 +148,9 @@ class CachedServiceModelTest {
 
     /** Returns whether a response, or the time until the next one, removes an instance. */
     private boolean isGone(int id, int response, long now) {
+        if (state(response, id) == State.CRITICAL) {
+            return failedConnections.contains(new FailedConnection(response, id));
+        }
         if (state(response, id) != State.MISSING) {
             return state(response, id) == State.UNSELECTED;
         }

@@ -433,6 +433,29 @@ class DesiredStateTest {
                 .containsExactly("web-dc2", "explicit", "dropping-dc2", "f:t:NAME.org:web:dc2");
     }
 
+    /** The last service of a configuration with a backup datacenter is the generated one. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    slots: 1                    | false
+                    backup: dc2                 | false
+                    on_empty: keep              | true
+                    on_empty: {after: 1m}       | true
+                    backup: dc2, on_empty: keep | true
+                    """)
+    void failedConnectionEndsKeepingOnlyIfOnEmptyIsUnset(String settings, boolean isKept) {
+        String text = "services: {web: {bind: ':80', " + settings + "}}";
+        ServiceConfig service =
+                ConfigReader.parse(Path.of("/in.yaml"), text).services().getLast();
+        DesiredState state = open();
+        state.applyResponse(service, passing(1), 7);
+        state.applyResponse(service, failing(1), 8);
+
+        state.recordFailedConnection(service, passing(1).instances().getFirst().endpoint());
+        state.applyResponse(service, failing(1), 9);
+
+        assertThat(state.instances(service).orElseThrow()).hasSize(isKept ? 1 : 0);
+    }
+
     @Test
     void keepsCriticalInstancesWhileEditSwapsServiceAndBackup() {
         ServiceConfig before = service("web", "backup: shop\n  shop: {}");

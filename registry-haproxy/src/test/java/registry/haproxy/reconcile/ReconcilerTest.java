@@ -199,6 +199,72 @@ class ReconcilerTest {
         assertThat(haproxy.changes()).containsExactly("set server a/srv1 health down");
     }
 
+    /** Makes the only instance of backend a critical. */
+    private void failInstance() {
+        setInstances("a", 1);
+        setInstances("b");
+        var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0.1"), 80);
+        desired.applyResponse(
+                config.services().getFirst(),
+                new HealthResponse(List.of(), Set.of(endpoint), Set.of(), Set.of(), List.of()),
+                2);
+    }
+
+    private void observeServer(String row) {
+        haproxy.reply("show info", "Version: 2.6\nPid: 7")
+                .reply("show servers state", RecordingRuntimeApi.HEADER + row + "\n");
+        reconcile();
+    }
+
+    private List<DesiredServer> savedInstances() {
+        return new DesiredState(directory.resolve("last-good.json"), clock)
+                .view(config.services().getFirst())
+                .instances();
+    }
+
+    /** The clock stands still, so the result must be saved without waiting for the next interval. */
+    @ParameterizedTest
+    @CsvSource({
+        "connection failed,           3 a 1 srv1 10.0.0.1 0 0 1 9 80 8 0 6,    false",
+        "in the reserve slot,         3 a 4097 srv0 10.0.0.1 0 0 1 9 80 8 0 6, false",
+        "still up after one failure,  3 a 1 srv1 10.0.0.1 2 0 1 9 80 8 0 6,    true",
+        "connection timed out,        3 a 1 srv1 10.0.0.1 0 0 1 9 80 7 0 6,    true",
+        "response timed out,          3 a 1 srv1 10.0.0.1 0 0 1 9 80 12 0 6,   true",
+        "unexpected status code,      3 a 1 srv1 10.0.0.1 0 0 1 9 80 17 0 6,   true",
+        "not checked yet,             3 a 1 srv1 10.0.0.1 0 0 1 9 80 1 0 6,    true",
+        "old result in maintenance,   3 a 1 srv1 10.0.0.1 0 1 1 9 80 8 0 6,    true",
+        "another backend,             4 b 1 srv1 10.0.0.1 0 0 1 9 80 8 0 6,    true",
+        "the user's own server,       3 a 9000 own 10.0.0.1 0 0 1 9 80 8 0 6,  true"
+    })
+    void forgetsCriticalInstanceOnlyIfItsServerIsDownWithFailedConnection(String state, String row, boolean isKept) {
+        failInstance();
+        observeServer("3 a 1 srv1 10.0.0.1 2 0 1 9 80 6 0 6");
+
+        observeServer(row);
+
+        assertThat(savedInstances()).as(state).hasSize(isKept ? 1 : 0);
+    }
+
+    @Test
+    void failedConnectionToFormerOccupantOfSlotEndsNoKeeping() {
+        // With a protocol-level check in TCP mode, a server is down until its first check.
+        config = ConfigReader.parse(directory.resolve("in.yaml"), """
+                data_dir: data
+                haproxy: {config: haproxy.cfg, socket: run/ha.sock, binary: "%s"}
+                services: {a: {mode: tcp, check: {path: /}}, b: {}}
+                """.formatted(RealHaproxy.binary()));
+        reconciler.updateConfig(config);
+        failInstance();
+        observeServer("3 a 1 srv1 10.0.0.2 0 1 1 9 80 8 0 6");
+
+        observeServer("3 a 1 srv1 10.0.0.1 0 0 1 0 80 8 0 6");
+        assertThat(savedInstances()).hasSize(1);
+
+        // By now, the result must be the instance's own.
+        clock.advance(Duration.ofSeconds(2));
+        assertThat(savedInstances()).isEmpty();
+    }
+
     @Test
     void leavesBackendUnchangedWhileInstancesAreUnknown() {
         haproxy.reply(
