@@ -84,6 +84,7 @@ haproxy:
 services:
   web:
     bind: 127.0.0.1:${ports[haproxy]}
+    drain: 5s   # a browser's idle connection delays the end of the demo by this time
 END
 }
 

@@ -74,6 +74,8 @@ services:
       context: ../..
       target: haproxy
     command: run -exec -config /config/registry-haproxy.yaml
+    # Requests may finish for the default drain time of 30 s. Idle connections can use the whole time.
+    stop_grace_period: 35s
     ports: ["127.0.0.1:8080:8080"]
     volumes: ["./haproxy:/config:ro,z"]
     healthcheck:

@@ -194,7 +194,7 @@ final class HaproxyController implements AutoCloseable {
     public void close() throws IOException {
         stop(process == null ? Ending.STOPPED : Ending.STOPPED_WITH_HAPROXY);
         if (process != null && !failed) {
-            process.close();
+            process.stop(reconciler.services());
         }
     }
 

@@ -11,8 +11,10 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.FutureTask;
+import javax.net.ServerSocketFactory;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
@@ -36,11 +38,29 @@ final class HaproxyControllerTest extends ControllerFixture {
     }
 
     @Test
-    void stopLetsRequestsFinishButDoesNotWaitIndefinitely() throws Exception {
+    void stopLetsRequestFinishWithinDrainTime() throws Exception {
+        try (var slow = new BackendServer("slow", ServerSocketFactory.getDefault(), Duration.ofSeconds(8))) {
+            registry.put("web", "w1", "127.0.0.1", slow.port());
+            start(web("drain: 1s"));
+            awaitUp(slow.port());
+            slow.release();
+            var response = sendSlowRequest();
+            await().until(() -> !slow.lastRequest().isEmpty());
+            controller.updateConfig(config(web("drain: 10m")));
+
+            controller.close();
+            controller = null;
+
+            assertThat(response.get()).startsWith("HTTP/1.1 200").endsWith("slow");
+        }
+    }
+
+    @Test
+    void stopDoesNotWaitForDrainTimeIfThereIsASingleWriter() throws Exception {
         try (var finishing = new BackendServer("finishing");
                 var hanging = new BackendServer("hanging")) {
             registry.put("web", "w1", "127.0.0.1", finishing.port());
-            start(web(""));
+            start(configWith("timeout: {server: 10m}", web("drain: 10m") + "db: {single_writer: true}"));
             awaitUp(finishing.port());
             var finished = sendSlowRequestTo(finishing);
             registry.put("web", "w2", "127.0.0.1", hanging.port());

@@ -93,7 +93,7 @@ public final class Reconciler implements AutoCloseable {
     private volatile ControllerConfig latestConfig;
     private ConfigRenderer renderer;
     private long configuredAt;
-    private List<ServiceConfig> watched = List.of();
+    private volatile List<ServiceConfig> watched = List.of();
     private ReloadState reload;
     private @Nullable Plan lastPlan;
     private long changeCount;
@@ -147,6 +147,14 @@ public final class Reconciler implements AutoCloseable {
     public void updateConfig(ControllerConfig next) {
         latestConfig = next;
         loop.wake();
+    }
+
+    /** Returns the configured services, and the removed ones that HAProxy still has. */
+    public List<ServiceConfig> services() {
+        Map<String, ServiceConfig> all = new LinkedHashMap<>();
+        Stream.concat(latestConfig.services().stream(), watched.stream())
+                .forEach(service -> all.putIfAbsent(service.key(), service));
+        return List.copyOf(all.values());
     }
 
     private Duration step(long now) {

@@ -14,20 +14,23 @@ import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BinaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.duration.GoDuration;
 import registry.common.os.HostEnvironment;
 import registry.common.os.Libc;
 import registry.common.task.Clock;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
  * A supervisor for HAProxy as a child process in master-worker mode. It starts HAProxy, restarts it when it exits, and
- * adopts a process that a previous controller left running. Used by the reconciler thread; {@link #close} may be called
+ * adopts a process that a previous controller left running. Used by the reconciler thread; {@link #stop} may be called
  * from any thread.
  */
-public final class HaproxyProcess implements AutoCloseable {
+public final class HaproxyProcess {
     private static final Logger log = LoggerFactory.getLogger(HaproxyProcess.class);
 
     /**
@@ -37,7 +40,7 @@ public final class HaproxyProcess implements AutoCloseable {
     private static final Duration MIN_RESTART_INTERVAL = Duration.ofSeconds(1);
 
     /** Shorter than the ten seconds after which Docker kills a container that is stopping. */
-    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration MIN_STOP_TIMEOUT = Duration.ofSeconds(5);
 
     /** The signal's number on x86-64 and ARM64. */
     private static final int SIGUSR1 = 10;
@@ -80,7 +83,7 @@ public final class HaproxyProcess implements AutoCloseable {
 
     /**
      * Starts or adopts HAProxy. Does nothing if HAProxy is running, if it was last started less than a second ago, or
-     * if this supervisor is closed.
+     * after {@link #stop}.
      */
     public synchronized void ensureRunning() throws IOException {
         ProcessHandle running = handle;
@@ -134,11 +137,22 @@ public final class HaproxyProcess implements AutoCloseable {
     }
 
     /**
-     * Stops HAProxy gracefully: it closes its listeners and finishes the requests in progress. If it has not exited
-     * after five seconds, kills the master and its workers.
+     * Returns the longest drain time, but at least five seconds. A stopping HAProxy no longer follows the catalog, so a
+     * service that allows no draining, such as a single writer, limits the wait to that minimum.
      */
-    @Override
-    public void close() {
+    static Duration stopTimeout(List<ServiceConfig> services) {
+        List<Duration> drains =
+                services.stream().map(service -> service.retention().drain()).toList();
+        return drains.contains(Duration.ZERO)
+                ? MIN_STOP_TIMEOUT
+                : drains.stream().reduce(MIN_STOP_TIMEOUT, BinaryOperator.maxBy(Duration::compareTo));
+    }
+
+    /**
+     * Stops HAProxy gracefully: it closes its listeners and finishes the requests in progress. Blocks until it has
+     * exited, and kills the master and its workers after the {@linkplain #stopTimeout timeout} of its services.
+     */
+    public void stop(List<ServiceConfig> services) {
         ProcessHandle running;
         synchronized (this) {
             closed = true;
@@ -151,9 +165,11 @@ public final class HaproxyProcess implements AutoCloseable {
         if (running == null || !running.isAlive()) {
             return;
         }
+        Duration timeout = stopTimeout(services);
+        log.info("stopping HAProxy: pid={} timeout={}", running.pid(), GoDuration.format(timeout));
         requestSoftStop(running);
         try {
-            running.onExit().get(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+            running.onExit().get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (TimeoutException | ExecutionException e) {
             log.warn("HAProxy did not stop in time, closing its connections: pid={}", running.pid());
             running.descendants().forEach(ProcessHandle::destroyForcibly);
