@@ -72,9 +72,19 @@ final class HostResolver implements AutoCloseable {
         return Map.copyOf(addresses);
     }
 
+    /** Stops tracking all other names, and forgets their addresses. */
+    synchronized void retain(Set<String> names) {
+        refreshers.forEach((name, refresher) -> {
+            if (!names.contains(name)) {
+                refresher.close();
+            }
+        });
+        refreshers.keySet().retainAll(names);
+        addresses.keySet().retainAll(names);
+    }
+
     /**
-     * Replaces the set of tracked names. Blocks until the first lookup of each new name has completed, but for at most
-     * 500 ms.
+     * Adds to the tracked names. Blocks until the first lookup of each new name has completed, but for at most 500 ms.
      */
     void track(Set<String> names) throws InterruptedException {
         startRefreshers(names).await(FIRST_LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
@@ -84,13 +94,6 @@ final class HostResolver implements AutoCloseable {
     // while this method holds the lock.
     @SuppressWarnings("GuardedBy")
     private synchronized CountDownLatch startRefreshers(Set<String> names) {
-        refreshers.forEach((name, refresher) -> {
-            if (!names.contains(name)) {
-                refresher.close();
-            }
-        });
-        refreshers.keySet().retainAll(names);
-        addresses.keySet().retainAll(names);
         List<String> added = names.stream()
                 .filter(name -> !closed && !refreshers.containsKey(name))
                 .toList();

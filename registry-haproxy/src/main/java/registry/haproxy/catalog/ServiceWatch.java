@@ -233,6 +233,10 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private void apply(RegistryClient client, String path, RegistryClient.Response response, long responseIndex)
             throws IOException, InterruptedException {
         HealthEntries entries = HealthEntries.parse(response.body());
+        Set<String> hostnames =
+                service.addressing().hostnames() ? HealthResponse.hostnames(entries, service) : Set.of();
+        // An instance counts as healthy only when its name is resolved.
+        resolver.track(hostnames);
         HealthResponse health = HealthResponse.of(entries, service, resolver.addresses());
         HealthEntries unfiltered = HealthEntries.NONE;
         String unfilteredPath = SELECTOR_PARAMETERS.matcher(path).replaceAll("");
@@ -256,7 +260,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             throw new IOException(READ_DENIED);
         }
         if (service.addressing().hostnames()) {
-            resolveAndPublish(new Response(entries, unfiltered, responseIndex));
+            replaceResponse(new Response(entries, unfiltered, responseIndex), hostnames);
         } else {
             publish(health.withUnselected(HealthResponse.of(unfiltered, service, Map.of())), responseIndex);
         }
@@ -305,13 +309,13 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                                 .allMatch(Decision::allow));
     }
 
-    private void resolveAndPublish(Response response) throws InterruptedException {
+    private void replaceResponse(Response response, Set<String> hostnames) {
         synchronized (this) {
             // The resolver is about to forget host names that only the previous response uses.
             // Clear that response so that it cannot be republished with those addresses missing.
             lastResponse = null;
         }
-        resolver.track(HealthResponse.hostnames(response.entries(), service));
+        resolver.retain(hostnames);
         synchronized (this) {
             lastResponse = response;
             republish();

@@ -48,6 +48,7 @@ class ServiceWatchTest {
 
     private DesiredState desired;
     private Thread thread;
+    private volatile boolean hidesInstances;
 
     private record Reply(int status, long index, String body) {}
 
@@ -107,6 +108,9 @@ class ServiceWatchTest {
             Reply reply = replies.apply(exchange.getRequestURI().toString());
             byte[] body = reply.body().getBytes(StandardCharsets.UTF_8);
             exchange.getResponseHeaders().set("X-Consul-Index", "" + reply.index());
+            if (hidesInstances) {
+                exchange.getResponseHeaders().set("X-Consul-Results-Filtered-By-ACLs", "true");
+            }
             exchange.sendResponseHeaders(reply.status(), body.length);
             exchange.getResponseBody().write(body);
             exchange.close();
@@ -365,6 +369,45 @@ class ServiceWatchTest {
             assertThat(desired.view(service).error()).contains("may have lost data");
         }
         assertThat(desired.view(service).instances()).hasSize(1);
+    }
+
+    @Test
+    void resolvesHostNameOfReadableInstanceIfOthersAreHidden() throws IOException {
+        service = service("hostnames: true");
+        hidesInstances = true;
+        URI agent = agent(_ -> new Reply(200, 5, instance("").replace("10.0.0.1", "localhost")));
+
+        startWatch(Duration.ofSeconds(30), agent);
+
+        await().untilAsserted(() -> {
+            assertThat(desired.view(service).instances()).isNotEmpty();
+            assertThat(desired.view(service).error()).isNull();
+        });
+    }
+
+    /** The saved addresses are the only ones, because the name no longer resolves. */
+    @Test
+    void deniedResponseKeepsAddressesOfHostNames() throws Exception {
+        service = service("hostnames: true");
+        var allowed = new Reply(200, 5, instance("").replace("10.0.0.1", "web.invalid"));
+        var health = new AtomicReference<>(allowed);
+        var client =
+                new RegistryClient(agent(uri -> uri.contains("/authorize") ? decision(false) : health.get()), null);
+        opened.add(client);
+        desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
+        desired.setResolved(
+                service, Map.of("web.invalid", HostAddresses.of(List.of(InetAddress.getLoopbackAddress()))));
+        try (var watch =
+                new ServiceWatch(List.of(client), service, Duration.ofSeconds(30), desired, _ -> {}, Clock.SYSTEM)) {
+            watch.queryOnce();
+            health.set(new Reply(200, 6, "[]"));
+            assertThatThrownBy(watch::queryOnce).hasMessageContaining("lacks read permission");
+            health.set(allowed);
+            watch.queryOnce();
+        }
+
+        assertThat(desired.view(service).instances()).hasSize(1);
+        assertThat(desired.view(service).stale()).isFalse();
     }
 
     private static Reply decision(boolean allow) {
