@@ -96,6 +96,7 @@ final class ServerStateParser {
 
     private int number(String column) {
         int field = columns.getOrDefault(column, -1);
-        return Integer.parseInt(reply, offsets[field], offsets[field + 1] - 1, 10);
+        // HAProxy prints a negative port offset as an unsigned number.
+        return (int) Long.parseLong(reply, offsets[field], offsets[field + 1] - 1, 10);
     }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
+import registry.haproxy.RecordingRuntimeApi;
 
 class ServerStateParserTest {
     /** Each column has a different value, because most components of a slot have the same type. */
@@ -32,5 +33,14 @@ class ServerStateParserTest {
                 .returns(22, Slot::agent);
         assertThat(slot.endpoint().addressText()).isEqualTo("10.0.0.1");
         assertThat(slot.endpoint().port()).isEqualTo(8080);
+    }
+
+    /** HAProxy prints the port of {@code server files 10.0.0.9:-1000} as an unsigned number. */
+    @Test
+    void acceptsUserServerWithNegativePortOffset() throws IOException {
+        String reply = RecordingRuntimeApi.HEADER
+                + "2 ftp 1 files 10.0.0.9 2 0 1 9 4294966296 1 0 0\n3 web 1 srv1 10.0.0.1 2 0 1 9 80 6 0 6\n";
+
+        assertThat(Slot.parse(reply)).containsOnlyKeys("web");
     }
 }
