@@ -38,7 +38,7 @@ import registry.haproxy.runtime.WorkerApi;
  *   <li>{@code .orig} is the user's file from before the controller first replaced it.
  *   <li>{@code .good} is the previous file, saved before each change that requires a reload. It is restored if the
  *       reload fails.
- *   <li>{@code .edited} is the last manually edited file that the controller overwrote.
+ *   <li>{@code .edited} is the last file that was edited between two writes of one controller process.
  * </ul>
  *
  * <p>Not thread-safe.
