@@ -15,6 +15,9 @@ import java.util.stream.Stream;
  */
 public record BackendSection(List<String> inherited, List<String> declared) {
 
+    /** The first word of the line that marks the position of the generated servers. */
+    public static final String SERVERS = "@servers";
+
     private static final Pattern COMMENT = Pattern.compile("(^|\\s)#.*");
     private static final Pattern SPACES = Pattern.compile("\\s+");
     private static final Pattern BACKUP =
@@ -68,7 +71,7 @@ public record BackendSection(List<String> inherited, List<String> declared) {
     /** Returns the number of inherited and declared directives, without the section headers. */
     public long directiveCount() {
         return Stream.concat(inherited.stream(), declared.stream().skip(1))
-                .filter(line -> !line.isEmpty() && !startsWith(line, "defaults"))
+                .filter(line -> !line.isEmpty() && !startsWith(line, "defaults") && !startsWith(line, SERVERS))
                 .count();
     }
 
@@ -86,11 +89,23 @@ public record BackendSection(List<String> inherited, List<String> declared) {
         return declared.stream().anyMatch(BACKUP.asMatchPredicate());
     }
 
-    /** Returns the options of all {@code default-server} lines, each preceded by a space. */
+    /** Returns the {@code default-server} options that precede the generated servers, each preceded by a space. */
     public String defaultServerOptions() {
-        return lines("default-server")
+        return Stream.concat(inherited.stream(), declared.stream().takeWhile(line -> !startsWith(line, SERVERS)))
+                .filter(line -> startsWith(line, "default-server"))
                 .map(line -> line.substring("default-server".length()))
                 .collect(Collectors.joining());
+    }
+
+    /** Returns the {@link #defaultServerOptions}, followed by a service's {@code server_options}. */
+    public String serverOptions(String own) {
+        return defaultServerOptions() + " " + normalize(own);
+    }
+
+    /** Returns whether server options contain a flag, such as {@code ssl}, and no later {@code no-} form of it. */
+    public static boolean enables(String options, String flag) {
+        List<String> words = List.of(options.split(" "));
+        return words.lastIndexOf(flag) > words.lastIndexOf("no-" + flag);
     }
 
     /**

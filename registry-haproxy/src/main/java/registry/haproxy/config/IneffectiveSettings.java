@@ -198,8 +198,7 @@ final class IneffectiveSettings {
     }
 
     private void checkWeights(Section service, BackendSection section) {
-        String options = section.defaultServerOptions() + " " + service.text("server_options");
-        if (List.of(options.split(" ")).contains("agent-check")) {
+        if (BackendSection.enables(section.serverOptions(service.text("server_options")), "agent-check")) {
             reject(
                     service,
                     "with the server option agent-check, each instance reports its own weight",

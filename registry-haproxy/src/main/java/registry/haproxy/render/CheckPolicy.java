@@ -1,5 +1,7 @@
 package registry.haproxy.render;
 
+import static registry.haproxy.config.BackendSection.enables;
+
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -81,10 +83,9 @@ public record CheckPolicy(
      */
     static CheckPolicy of(ServiceConfig service, BackendSection section, boolean isGenerated) {
         CheckConfig check = service.check();
-        String userOptions =
-                section.defaultServerOptions() + " " + service.servers().options();
+        String userOptions = section.serverOptions(service.servers().options());
         if (check.type() == CheckType.NONE) {
-            boolean isChecked = hasOption(userOptions, "(agent-)?check");
+            boolean isChecked = enables(userOptions, "check") || enables(userOptions, "agent-check");
             return new CheckPolicy(List.of(), "", isChecked, false, Admission.IMMEDIATE);
         }
         List<String> directives = new ArrayList<>();
@@ -135,7 +136,7 @@ public record CheckPolicy(
     }
 
     private static boolean usesTls(ServiceConfig service, String userOptions) {
-        return service.servers().tls() != null || hasOption(userOptions, "(check-)?ssl");
+        return service.servers().tls() != null || enables(userOptions, "ssl") || enables(userOptions, "check-ssl");
     }
 
     private static String serverOptions(ServiceConfig service, String userOptions) {

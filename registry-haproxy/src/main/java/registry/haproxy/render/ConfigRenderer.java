@@ -49,9 +49,6 @@ public final class ConfigRenderer {
 
     private static final String FRONTENDS = "@frontends";
 
-    /** A comment that marks the position of the generated servers among the user's lines. */
-    private static final String SERVERS_MARKER = "#\0\n";
-
     /** The template that is used if none is configured. */
     private static final ConfigTemplate DEFAULT_TEMPLATE =
             new ConfigTemplate("\nglobal\n@global\n\ndefaults\n@defaults\n@frontends");
@@ -68,9 +65,6 @@ public final class ConfigRenderer {
     private final Map<String, BackendSection> sections = new HashMap<>();
 
     private final Map<String, CheckPolicy> checks = new HashMap<>();
-
-    /** The user's {@code default-server} options that precede each service's generated servers. */
-    private final Map<String, String> inheritedOptions = new HashMap<>();
 
     private Map<String, Integer> cachedSlots = Map.of();
     private @Nullable Structure cached;
@@ -98,10 +92,7 @@ public final class ConfigRenderer {
         Map<String, String> directives = template.serviceDirectives();
         Set<String> generated = new HashSet<>();
         services.forEach((key, service) -> {
-            String lines = settings.getOrDefault(key, "");
-            var section = BackendSection.of(lines);
-            String beforeServers = lines.split(SERVERS_MARKER, 2)[0];
-            inheritedOptions.put(key, BackendSection.of(beforeServers).defaultServerOptions());
+            var section = BackendSection.of(settings.getOrDefault(key, ""));
             boolean isGenerated = "backend".equals(directives.get(key));
             sections.put(key, section);
             checks.put(key, CheckPolicy.of(service, section, isGenerated));
@@ -127,9 +118,9 @@ public final class ConfigRenderer {
             case "backend" -> {
                 backendHeader(out, service(key));
                 out.addAll(service(key).backend());
-                out.addVerbatim(SERVERS_MARKER);
+                out.add(BackendSection.SERVERS);
             }
-            case "servers" -> out.addVerbatim(SERVERS_MARKER);
+            case "servers" -> out.add(BackendSection.SERVERS);
             default -> {}
         }
         return out.toString();
@@ -163,7 +154,7 @@ public final class ConfigRenderer {
     public Duration checkInterval(String backend) {
         ServiceConfig service = services.get(backend);
         return CheckPolicy.longestInterval(
-                service == null ? "" : inheritedOptions.getOrDefault(backend, "") + options(service));
+                service == null ? "" : section(service).defaultServerOptions() + options(service));
     }
 
     public boolean usesBalanceFirst(ServiceConfig service) {
@@ -216,15 +207,13 @@ public final class ConfigRenderer {
         // its client. HAProxy does not report it, and keeps using it after an address change.
         boolean reusesSlots =
                 isAtLeast("3.2") || !section.last("http-reuse").orElse("").equals("http-reuse never");
-        boolean closesWhenDown =
-                (section.defaultServerOptions() + options).contains(" on-marked-down shutdown-sessions");
+        boolean closesWhenDown = section.serverOptions(options).contains(" on-marked-down shutdown-sessions");
         return new Backend(service, slots, options, check(service), reusesSlots, closesWhenDown);
     }
 
     private String options(ServiceConfig service) {
         BackendSection section = section(service);
-        String userOptions =
-                section.defaultServerOptions() + " " + service.servers().options();
+        String userOptions = section.serverOptions(service.servers().options());
         // By default, consistent hashing uses the server ID as the key, and that ID differs between
         // HAProxy instances. On HAProxy 3.0 and later, use the address and port instead, so that
         // all HAProxy instances choose the same server.
@@ -235,7 +224,7 @@ public final class ConfigRenderer {
         // does not wait for the check to fail.
         boolean observes = (service.failover().standby() != null || hasReserve(service))
                 && service.check().type() != CheckType.NONE;
-        return (userOptions.contains("agent-check") ? " weight " + AGENT_WEIGHT : "")
+        return (BackendSection.enables(userOptions, "agent-check") ? " weight " + AGENT_WEIGHT : "")
                 + (hasKey ? " hash-key addr-port" : "")
                 + check(service).serverOptions()
                 + (observes ? " observe layer4 error-limit 1 on-error mark-down" : "")
@@ -378,7 +367,7 @@ public final class ConfigRenderer {
         if (service.servers().tls() == null) {
             return;
         }
-        String inherited = inheritedOptions.getOrDefault(service.key(), "");
+        String inherited = section(service).defaultServerOptions();
         String options = Stream.of("sni-auto", "check-sni-auto")
                 .filter(option -> !CheckPolicy.hasOption(inherited, "(no-)?" + option))
                 .map(option -> (enabled ? " " : " no-") + option)

@@ -89,7 +89,8 @@ class IneffectiveSettingsTest {
                 "split: [{tags: a, percent: 1}], balance: source, backend: hash-type consistent",
                 "split: [{tags: a, percent: 1}], balance: random",
                 "server_tls: {verify: none, name: sni.example}",
-                "weights: equal, server_options: no-agent-check"
+                "weights: equal, server_options: no-agent-check",
+                "weights: equal, server_options: no-agent-check, backend: default-server agent-check"
             })
     void acceptsCombinationThatHasAnEffect(String keys) {
         assertThatCode(() -> parseService(keys)).doesNotThrowAnyException();

@@ -21,6 +21,7 @@ class CheckPolicyTest {
                     {}                    | default-server inter 5s; listen web; option httpchk | timeout check 5000ms | AFTER_CHECK
                     {timeout: 1s}         | listen web; option httpchk                       | timeout check 1000ms | AFTER_CHECK
                     {}                    | listen web; default-server ssl verify none       | ''                   | AFTER_CHECK_UNLESS_ALONE
+                    {}                    | default-server ssl; listen web; default-server no-ssl | ''      | IMMEDIATE
                     {type: none}          | listen web; option httpchk                       | ''                   | IMMEDIATE
                     {path: /up, host: h}  | listen web                                       | option httpchk; http-check send meth GET uri '/up' ver HTTP/1.1 hdr Host h; http-check expect status 200-399; timeout check 2000ms | AFTER_CHECK
                     """)
@@ -38,6 +39,7 @@ class CheckPolicyTest {
                     {}             | inter 3s                | check fastinter 1000ms downinter 1000ms
                     {path: /}      | inter 10s               | check fastinter 1000ms downinter 1000ms
                     {path: /}      | inter 3s fastinter 2s downinter 9s | check
+                    {}             | ; @servers web; default-server inter 3s | check inter 500ms fastinter 100ms fall 5 rise 2
                     {}             | fall 9                  | check inter 500ms fastinter 100ms rise 2
                     {interval: 1s} | inter 3s fall 3         | check inter 1000ms fastinter 1000ms
                     {rise: 1}      | inter 3s slowstart 60s  | check fastinter 1000ms downinter 1000ms rise 2
@@ -45,6 +47,14 @@ class CheckPolicyTest {
     void defaultsDoNotOverrideDefaultServer(String check, String defaultServer, String options) {
         assertThat(policy(check, "listen web; default-server " + defaultServer).serverOptions())
                 .isEqualTo(" " + options);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"check, true", "check no-check, false", "check no-check agent-check, true"})
+    void serverWithoutGeneratedCheckIsCheckedIfLastOptionSaysSo(String options, boolean isChecked) {
+        assertThat(policy("{type: none}", "listen web; default-server " + options)
+                        .isChecked())
+                .isEqualTo(isChecked);
     }
 
     @ParameterizedTest

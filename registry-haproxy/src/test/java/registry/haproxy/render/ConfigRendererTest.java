@@ -217,6 +217,28 @@ class ConfigRendererTest {
         assertThat(sockets).hasSize(6).doesNotHaveDuplicates();
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    agent-check    | ''             | ''             | true
+                    ''             | no-agent-check | ''             | false
+                    agent-check    | no-agent-check | ''             | false
+                    no-agent-check | agent-check    | ''             | true
+                    ''             | ''             | agent-check    | false
+                    agent-check    | ''             | no-agent-check | true
+                    ''             | crt agent-check.pem | ''        | false
+                    """)
+    void usesAgentWeightOnlyIfLastOptionOfTheServersEnablesAgentCheck(
+            String before, String own, String after, boolean hasAgent) throws IOException {
+        Files.writeString(
+                directory.resolve("t"),
+                "backend web\ndefault-server %s\n@servers web\ndefault-server %s\n".formatted(before, after));
+        ControllerConfig config = ConfigReader.parse(
+                directory.resolve("in.yaml"),
+                "haproxy: {template: t}\nservices: {web: {server_options: '%s'}}".formatted(own));
+        String text = Rendering.render(new ConfigRenderer(config), 1, singleInstance("web"));
+        assertThat(text.contains(" weight 100 ")).isEqualTo(hasAgent);
+    }
+
     /** A long-lived connection must not keep an old worker running forever. */
     @Test
     void limitsLifetimeOfOldWorkersByDefault() {
