@@ -86,6 +86,21 @@ final class ControllerFilesTest extends ControllerFixture {
                         !serial(certificate).isEmpty() && !serial(certificate).equals(before));
     }
 
+    @Test
+    void reloadsWhenCaOfInstancesChanges() throws Exception {
+        TestCertificate.write(directory.resolve("own.pem"), directory.resolve("ca.pem"));
+        String service = web("server_tls: {ca: ca.pem}");
+        start(service);
+        long before = await().until(this::loadedVersion, version -> version > 0);
+        Path renewed = Files.createDirectory(directory.resolve("renewed"));
+        TestCertificate.write(renewed.resolve("own.pem"), renewed.resolve("ca.pem"));
+
+        Files.move(renewed.resolve("ca.pem"), directory.resolve("ca.pem"), StandardCopyOption.REPLACE_EXISTING);
+        controller.updateConfig(config(service));
+
+        await().until(this::loadedVersion, version -> version > 0 && version != before);
+    }
+
     private String serial(Path certificate) throws IOException {
         return RealHaproxy.send(directory.resolve("ha.sock"), "show ssl cert " + certificate)
                 .orElse("")

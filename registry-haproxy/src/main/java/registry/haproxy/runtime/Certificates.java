@@ -27,7 +27,8 @@ public final class Certificates {
                     "MMM ppd HH:mm:ss yyyy 'GMT'", Locale.ROOT)
             .withZone(ZoneOffset.UTC);
 
-    private static final Pattern FILE_OPTION = Pattern.compile("\\s(?:crt|crt-list|ca-file|crl-file)\\s+(/\\S+)");
+    private static final Pattern FILE_OPTION =
+            Pattern.compile("\\s(?:crt|crt-list|ca-file|ca-verify-file|crl-file)\\s+(/\\S+)");
 
     private Certificates() {}
 

@@ -153,7 +153,9 @@ public final class StatusMonitor implements AutoCloseable {
         }
         board.setExpiringCertificates(
                 Certificates.expiringBefore(clock.now().plus(CERTIFICATE_WARNING_PERIOD), session));
-        if (Certificates.haveChanged(pass.renderer().otherFiles() + target.text(), session, clock.now())) {
+        var config = new StringBuilder(pass.renderer().otherFiles()).append(target.text());
+        target.backends().values().forEach(backend -> config.append(backend.options()));
+        if (Certificates.haveChanged(config.toString(), session, clock.now())) {
             forceReload.accept("certificate file changed");
         }
         certificatesCheckedFor = pass.renderer();
