@@ -109,8 +109,8 @@ public record ConfigTemplate(String text) {
         Map<String, String> namedDefaults = new HashMap<>();
         String lastDefaults = "";
         for (String section : text.split("(?m)(?=" + SECTION + ")")) {
-            List<String> words =
-                    List.of(section.lines().findFirst().orElse("").strip().split("\\s+"));
+            String header = section.lines().findFirst().orElse("").replaceFirst("#.*", "");
+            List<String> words = List.of(header.strip().split("\\s+"));
             int from = words.indexOf("from") + 1;
             boolean isDefaults = words.getFirst().equals("defaults");
             String effective = (isDefaults ? "" : lastDefaults) + section;

@@ -119,6 +119,12 @@ class ConfigTemplateTest {
     }
 
     @Test
+    void commentInSectionHeaderDoesNotSelectDefaults() {
+        String text = "defaults\n mode http\nbackend web # moved from lb1\n";
+        assertThat(ConfigTemplate.settings(text).get("web")).contains("mode http");
+    }
+
+    @Test
     void haproxyAcceptsRenderedTemplate(@TempDir Path directory) throws IOException {
         Files.writeString(directory.resolve("haproxy.tmpl"), """
                 global
