@@ -5,6 +5,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import registry.common.cli.Flags;
 import registry.common.os.DurableFiles;
@@ -28,6 +29,7 @@ final class CheckCommand {
     static int run(Flags flags) throws IOException, InterruptedException {
         if (flags.isOn("schema")) {
             System.out.print(ConfigSchema.text());
+            HaproxyMain.verifyOutput();
             return 0;
         }
         Path file = HaproxyMain.configFile(flags);
@@ -99,6 +101,7 @@ final class CheckCommand {
                                 other -> service.key().equals(other.failover().standby()))
                 && config.frontends().stream().noneMatch(each -> service.key().equals(each.defaultService()))
                 && userLines.noneMatch(
-                        line -> line.contains("_backend " + service.key()) || line.contains("_backend %"));
+                        Pattern.compile("_backend +[\"']?(\\S*%|" + Pattern.quote(service.key()) + "(?![\\w.-]))")
+                                .asPredicate());
     }
 }

@@ -35,11 +35,12 @@ final class DryRunCommand {
             System.out.printf(
                     "# HAProxy is not responding on %s. The configuration above is the one that HAProxy would start with.%n",
                     socket);
-            return 0;
+        } else {
+            printCommands(plan.changes());
+            plan.handovers().forEach(handover -> printCommands(handover.additions()));
+            System.out.println(plan.needsReload() ? "# A reload is required." : "# No reload is required.");
         }
-        printCommands(plan.changes());
-        plan.handovers().forEach(handover -> printCommands(handover.additions()));
-        System.out.println(plan.needsReload() ? "# A reload is required." : "# No reload is required.");
+        HaproxyMain.verifyOutput();
         return 0;
     }
 

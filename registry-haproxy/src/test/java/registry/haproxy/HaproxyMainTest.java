@@ -6,8 +6,12 @@ import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.io.ByteArrayOutputStream;
+import java.io.FileOutputStream;
 import java.io.IOException;
+import java.io.PrintStream;
 import java.lang.ProcessBuilder.Redirect;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -81,6 +85,34 @@ class HaproxyMainTest {
         assertThat(execute("run")).isEqualTo(2);
         writeConfig("  bad: {bind: ':1', backend: [no such keyword]}");
         assertThat(execute("check")).isEqualTo(2);
+    }
+
+    @Test
+    void failsIfGeneratedTextCannotBeWritten() throws IOException {
+        PrintStream original = System.out;
+        try (var full = new PrintStream(new FileOutputStream("/dev/full"), false, StandardCharsets.UTF_8)) {
+            System.setOut(full);
+            assertThat(execute("dry-run")).isEqualTo(1);
+            assertThat(HaproxyMain.execute("check", "-schema")).isEqualTo(1);
+        } finally {
+            System.setOut(original);
+        }
+    }
+
+    @Test
+    void warnsAboutUnusedServiceWhoseNameIsPrefixOfUsedOne() throws IOException {
+        writeConfig("  api: {}\n  api2: {}\n  site: {bind: ':1', frontend: 'use_backend api2 if TRUE'}");
+        PrintStream original = System.err;
+        var errors = new ByteArrayOutputStream();
+        try {
+            System.setErr(new PrintStream(errors, true, StandardCharsets.UTF_8));
+            assertThat(execute("check")).isZero();
+        } finally {
+            System.setErr(original);
+        }
+        assertThat(errors.toString(StandardCharsets.UTF_8))
+                .contains("services.api: no frontend")
+                .doesNotContain("services.api2: no frontend");
     }
 
     @Test

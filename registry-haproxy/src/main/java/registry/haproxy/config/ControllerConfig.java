@@ -352,7 +352,7 @@ public record ControllerConfig(
 
         /** Returns whether this subset matches every instance that {@code other} matches. */
         boolean includes(Subset other) {
-            return other.tags.containsAll(tags)
+            return tags.stream().allMatch(tag -> other.tags.stream().anyMatch(tag::equalsIgnoreCase))
                     && other.meta.entrySet().containsAll(meta.entrySet())
                     && other.nodeMeta.entrySet().containsAll(nodeMeta.entrySet());
         }

@@ -85,6 +85,8 @@ class ConfigReaderTest {
                     services: {web: {bind: '[::1]:80'}, b: {bind: '[0::1]:79-81'}} | services.b: bind "[0::1]:79-81" is already used by services.web
                     services: {web: {bind: ':80 interface a'}, b: {bind: ':80 tfo interface  a'}} | is already used by services.web
                     services: {web: {bind: '/a.sock'}, b: {bind: '//a.sock interface a'}} | is already used by services.web
+                    services: {web: {route: {frontend: f, hosts: []}}} | services.web.route.hosts: expected a host like
+                    services: {web: {route: {frontend: f, paths: []}}} | services.web.route.paths: expected a path like
                     services: {web: {bind: ':80'}, web: {bind: ':81'}} | Duplicate field 'web'
                     services: {web: &a {bind: ':80'}, b: *a}       | YAML aliases are not supported
                     services: {web: {route: {}}}                   | services.web.route.frontend: missing
@@ -113,6 +115,7 @@ class ConfigReaderTest {
                     services: {web: {bind: ':80', split: [{percent: 5}]}} | services.web.split[0]: expected tags, meta or node_meta
                     services: {web: {bind: ':80', split: [{tags: a, percent: 60}, {tags: b, percent: 41}]}} | services.web.split: the percentages add up to 101, expected at most 100
                     services: {web: {bind: ':80', split: [{tags: a, percent: 1}, {tags: [b, a], percent: 1}]}} | services.web.split[1]: has no effect, because an earlier subset
+                    services: {web: {bind: ':80', split: [{tags: a, percent: 1}, {tags: A, percent: 1}]}} | services.web.split[1]: has no effect, because an earlier subset
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', split: [{percent: 5}]}]} | publish[0].split[0]: expected tags
                     listen: 127.0.0.1                              | listen: expected an address and port like "127.0.0.1:9199", found "127.0.0.1"
                     {haproxy: {template: nowhere}, services: {web: {bind: ':80'}}} | haproxy.template: failed to read template
