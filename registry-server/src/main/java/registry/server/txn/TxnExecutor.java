@@ -68,13 +68,14 @@ final class TxnExecutor {
         if (op.kv() != null) {
             run(op.kv());
         } else if (op.node() != null) {
-            Node node = op.node().node();
-            Node existing = stored(node);
+            Txn.NodeOp nodeOp = op.node();
+            Node node = nodeOp.node();
+            Node existing = stored(nodeOp);
             run(
-                    op.node().verb(),
+                    nodeOp.verb(),
                     "node " + quoted(node.node()),
                     node.modifyIndex(),
-                    () -> Optional.ofNullable(stored(node)).map(Row::of),
+                    () -> Optional.ofNullable(stored(nodeOp)).map(Row::of),
                     changes -> changes.put(node),
                     new CatalogDeregistration("", existing == null ? node.node() : existing.node(), "", ""));
         } else if (op.service() != null) {
@@ -161,13 +162,13 @@ final class TxnExecutor {
     }
 
     /**
-     * Looks up a node in the catalog, by ID if {@code requested} has one and by name otherwise. Returns null if the
-     * node does not exist.
+     * Returns the node that an operation refers to, or null if there is none. The ID takes precedence over the name,
+     * except in a {@code cas}, which must compare the index of the node that it would overwrite.
      */
-    private @Nullable Node stored(Node requested) {
-        return requested.id().isEmpty()
-                ? CatalogTable.node(tx, requested.node())
-                : CatalogTable.nodeById(tx, requested.id());
+    private @Nullable Node stored(Txn.NodeOp op) {
+        String id = op.node().id();
+        Node sameName = CatalogTable.node(tx, op.node().node());
+        return id.isEmpty() || (sameName != null && op.verb().equals("cas")) ? sameName : CatalogTable.nodeById(tx, id);
     }
 
     private void run(Txn.Kv op) {

@@ -4,10 +4,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.util.UUID;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.json.Json;
@@ -104,6 +106,35 @@ class TxnCatalogTest {
         assertFails(move + "," + check.formatted("cas", index - 1, "wrong"), "index is stale");
         assertFails(move + "," + update + "," + update, "index is stale");
         send(200, move + "," + update);
+    }
+
+    /** The node {@code n} has no ID, {@code a} has the ID 1, and {@code b} has the ID 2. */
+    @ParameterizedTest
+    @CsvSource(textBlock = """
+            # Name, ID, the node whose index is sent, expected status
+            n,   3,  , 409
+            a,   3,  , 409
+            new, 1,  , 409
+            b,   1, a, 409
+            n,   1, a, 409
+            new, 3,  , 200
+            n,   3, n, 200
+            a,   1, a, 200
+            A,   3, a, 200
+            b,   1, b, 200
+            new, 1, a, 200
+            """)
+    void casComparesTheIndexOfTheNodeThatItOverwrites(String name, int id, String indexOf, int status)
+            throws Exception {
+        String op = "{'Node':{'Verb':'%s','Node':{'Node':'%s','ID':'%s','ModifyIndex':%d,'Address':'%s'}}}";
+        send(200, op.formatted("set", "a", new UUID(0, 1), 0, "old"));
+        send(200, op.formatted("set", "b", new UUID(0, 2), 0, "old"));
+        long index = indexOf == null ? 0 : modifyIndex(send(200, op.formatted("get", indexOf, "", 0, "")));
+
+        send(status, op.formatted("cas", name, new UUID(0, id), index, "written"));
+
+        assertThat(test.list("GET /v1/catalog/nodes", "", "Address").contains("written"))
+                .isEqualTo(status == 200);
     }
 
     @Test
