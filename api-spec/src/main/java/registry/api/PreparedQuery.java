@@ -101,6 +101,10 @@ public record PreparedQuery(
         return new PreparedQuery(newId, name, session, token, template, service, dns, createIndex, modifyIndex);
     }
 
+    public PreparedQuery withSession(String newSession) {
+        return new PreparedQuery(id, name, newSession, token, template, service, dns, createIndex, modifyIndex);
+    }
+
     public PreparedQuery withToken(String newToken) {
         return new PreparedQuery(id, name, session, newToken, template, service, dns, createIndex, modifyIndex);
     }

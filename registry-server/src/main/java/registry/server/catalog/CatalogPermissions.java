@@ -98,6 +98,10 @@ public final class CatalogPermissions {
         return service.id().isEmpty() ? service.service() : service.id();
     }
 
+    public static String idOf(HealthCheck check) {
+        return check.checkId().isEmpty() ? check.name() : check.checkId();
+    }
+
     /**
      * Authorizes writing a check. If the check replaces one with the same ID, the caller must also be allowed to write
      * the existing check. The IDs of the node's built-in checks always require {@code node:write}.
@@ -112,7 +116,7 @@ public final class CatalogPermissions {
         } else {
             requireServiceWrite(state, caller, newServiceName);
         }
-        String id = check.checkId().isEmpty() ? check.name() : check.checkId();
+        String id = idOf(check);
         if (HealthCheck.isBuiltInNodeCheck(id)) {
             requireNodeWrite(state, caller, node);
         }

@@ -23,6 +23,7 @@ import registry.server.state.Keys;
  */
 public record RegistrationValidator(String datacenter, Function<HealthCheckDefinition, String> typeOf) {
     private static final Set<String> ANY_ADDRESS = Set.of("0.0.0.0", "::", "[::]");
+    private static final String MISSING_NODE_ERROR = "Must provide node";
     private static final Duration MAX_CLOCK_SKEW = Duration.ofDays(1);
 
     public CatalogRegistration complete(CatalogRegistration r) {
@@ -38,7 +39,10 @@ public record RegistrationValidator(String datacenter, Function<HealthCheckDefin
 
     /** Validates a node and returns it with defaults filled in. */
     public Node complete(Node node) {
-        checkNode(node.node(), node.id());
+        if (node.node().isEmpty()) {
+            throw ApiException.rejected(MISSING_NODE_ERROR);
+        }
+        checkNodeReference(node);
         return new Node(
                 Keys.fold(node.id()),
                 node.node(),
@@ -51,9 +55,11 @@ public record RegistrationValidator(String datacenter, Function<HealthCheckDefin
                 node.modifyIndex());
     }
 
-    private static void checkNode(String name, String id) {
-        if (name.isEmpty()) {
-            throw ApiException.rejected("Must provide node");
+    /** Rejects a node that has a malformed ID, or neither an ID nor a name. */
+    public static void checkNodeReference(Node node) {
+        String id = node.id();
+        if (id.isEmpty() && node.node().isEmpty()) {
+            throw ApiException.rejected(MISSING_NODE_ERROR);
         }
         if (!id.isEmpty() && !Keys.isUuid(id)) {
             throw ApiException.rejected(

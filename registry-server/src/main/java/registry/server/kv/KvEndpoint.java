@@ -141,7 +141,7 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
         if (session.isEmpty()) {
             throw ApiException.rejected("missing session");
         }
-        return session;
+        return Keys.fold(session);
     }
 
     private static long unsigned(ServerRequest request, String param) {

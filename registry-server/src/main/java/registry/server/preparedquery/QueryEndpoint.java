@@ -110,7 +110,8 @@ public record QueryEndpoint(Proposer proposer, ReplicatedLog consensus, String d
     }
 
     private static PreparedQuery query(ServerRequest request) {
-        return RequestBodyDecoder.readOptional(request.body(), body -> body.record(PreparedQuery.class));
+        PreparedQuery query = RequestBodyDecoder.readOptional(request.body(), body -> body.record(PreparedQuery.class));
+        return query.withSession(Keys.fold(query.session()));
     }
 
     /**

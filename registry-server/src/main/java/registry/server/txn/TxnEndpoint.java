@@ -18,12 +18,14 @@ import registry.rpc.Consistency;
 import registry.rpc.RequestLimits;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
+import registry.server.catalog.CatalogPermissions;
 import registry.server.catalog.RegistrationValidator;
 import registry.server.raft.ReplicatedLog;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ReadThrottle;
 import registry.server.rpc.ServerRoute;
+import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.Tx;
 
@@ -84,7 +86,30 @@ public record TxnEndpoint(
     private Txn parse(byte[] json) {
         Txn txn = RequestBodyDecoder.readInternal(json, Txn.class);
         limits.checkTxn(txn);
-        return txn;
+        return new Txn(txn.ops().stream().map(TxnEndpoint::withStoredIds).toList());
+    }
+
+    /**
+     * Returns an operation with the IDs under which its objects are stored. This precedes the authorization, so that
+     * the permissions are checked for the objects that the operation changes.
+     */
+    private static Txn.Op withStoredIds(Txn.Op op) {
+        Txn.Kv kv = op.kv();
+        if (kv != null) {
+            kv = new Txn.Kv(kv.verb(), kv.key(), kv.value(), kv.flags(), kv.index(), Keys.fold(kv.session()));
+        }
+        Txn.ServiceOp service = op.service();
+        if (service != null && isDelete(service.verb())) {
+            String id = CatalogPermissions.idOf(service.service());
+            service = new Txn.ServiceOp(
+                    service.verb(), service.node(), service.service().with(s -> s.id = id));
+        }
+        Txn.CheckOp check = op.check();
+        if (check != null && isDelete(check.verb())) {
+            String id = CatalogPermissions.idOf(check.check());
+            check = new Txn.CheckOp(check.verb(), check.check().with(c -> c.checkId = id));
+        }
+        return new Txn.Op(kv, op.node(), service, check);
     }
 
     private TxnResult run(State state, Authorizer caller, Txn txn, Function<Txn, TxnResult> transaction) {
@@ -188,6 +213,8 @@ public record TxnEndpoint(
         Txn.NodeOp node = op.node();
         if (node != null && isUpsert(node.verb())) {
             node = new Txn.NodeOp(node.verb(), validator.complete(node.node()));
+        } else if (node != null && isDelete(node.verb())) {
+            RegistrationValidator.checkNodeReference(node.node());
         }
         Txn.ServiceOp service = op.service();
         if (service != null && isUpsert(service.verb())) {
@@ -211,5 +238,9 @@ public record TxnEndpoint(
     /** Returns whether a catalog verb creates or updates its object. */
     private static boolean isUpsert(String verb) {
         return verb.equals("set") || verb.equals("cas");
+    }
+
+    private static boolean isDelete(String verb) {
+        return verb.equals("delete") || verb.equals("delete-cas");
     }
 }

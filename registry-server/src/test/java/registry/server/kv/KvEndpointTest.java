@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -63,6 +64,16 @@ class KvEndpointTest {
 
         assertThatThrownBy(() -> test.server.call(request))
                 .hasMessageContainingAll("Conflicting flags", one + "=1", other + "=1");
+    }
+
+    @Test
+    void ignoresCaseOfSessionId() {
+        test.register("{\"Node\":\"n\",\"Address\":\"10.0.0.1\"}");
+        String session = test.createSession(new Session("", "", "n", 0, "", "", List.of(), null, 0, 0));
+
+        assertThat(locked(Verb.LOCK, "a", session.toUpperCase(Locale.ROOT))).isTrue();
+        assertThat(test.list("GET /v1/kv/", "a", "Session")).containsExactly(session);
+        assertThat(locked(Verb.UNLOCK, "a", session.toUpperCase(Locale.ROOT))).isTrue();
     }
 
     @Test

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.AutoClose;
@@ -117,6 +118,16 @@ class QueryEndpointTest {
         assertThat(run("q")).hasSize(1);
         assertThatThrownBy(() -> create("{\"Session\":\"%s\",\"Service\":{\"Service\":\"pq\"}}".formatted(session)))
                 .hasMessage("invalid session \"" + session + "\"");
+    }
+
+    @Test
+    void ignoresCaseOfSessionId() {
+        String session = test.createSession(Json.read("{\"Node\":\"q1\"}".getBytes(UTF_8), Session.class));
+        create("{\"Session\":\"%s\",\"Service\":{\"Service\":\"pq\"}}".formatted(session.toUpperCase(Locale.ROOT)));
+
+        test.session("destroy", session);
+
+        assertThat(test.list("GET /v1/query", "", "ID")).isEmpty();
     }
 
     @Test

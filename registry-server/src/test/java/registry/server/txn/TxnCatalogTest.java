@@ -155,6 +155,37 @@ class TxnCatalogTest {
         assertThat(test.list("GET /v1/catalog/nodes", "", "Node")).contains("n").doesNotContain("x");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"delete", "delete-cas"})
+    void deletionDefaultsTheIdToTheName(String verb) throws Exception {
+        String ops = """
+                {'Check':{'Verb':'%1$s','Check':{'Node':'n','Name':'disk','ModifyIndex':%2$d}}},
+                {'Service':{'Verb':'%1$s','Node':'n','Service':{'Service':'pg','ModifyIndex':%2$d}}}
+                """;
+        long index = modifyIndex(send(200, ops.formatted("set", 0)));
+
+        send(200, "{'Service':{'Verb':'delete','Node':'n','Service':{'ID':'other','Service':'pg'}}}");
+        send(200, "{'Check':{'Verb':'delete','Check':{'Node':'n','CheckID':'other','Name':'disk'}}}");
+        assertThat(test.list("GET /v1/catalog/service/", "pg", "Node")).containsExactly("n");
+        assertThat(test.list("GET /v1/health/node/", "n", "CheckID")).containsExactly("disk");
+
+        send(200, ops.formatted(verb, index));
+        assertThat(test.list("GET /v1/catalog/service/", "pg", "Node")).isEmpty();
+        assertThat(test.list("GET /v1/health/node/", "n", "CheckID")).isEmpty();
+    }
+
+    @Test
+    void deletionOfNodeNeedsNameOrValidId() throws Exception {
+        String op = "{'Node':{'Verb':'delete','Node':{'ID':'%s','Node':'%s'}}}";
+
+        assertFails(op.formatted("", ""), "Must provide node");
+        assertFails(op.formatted("1111", "n"), "Bad node ID");
+        send(200, op.formatted(new UUID(0, 1), "n"));
+        send(200, op.formatted(new UUID(0, 1), ""));
+
+        assertThat(test.list("GET /v1/catalog/nodes", "", "Node")).contains("n");
+    }
+
     private void assertFails(String ops, String error) throws InterruptedException {
         assertThat(send(409, ops).path("Errors").findValuesAsText("What"))
                 .singleElement()

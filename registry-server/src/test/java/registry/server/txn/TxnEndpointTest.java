@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -53,6 +54,16 @@ class TxnEndpointTest {
     private String session(String behavior, Duration lockDelay) {
         test.register("{\"Node\":\"n\",\"Address\":\"10.0.0.1\"}");
         return test.createSession(new Session("", "", "n", lockDelay.toNanos(), behavior, "", List.of(), null, 0, 0));
+    }
+
+    @Test
+    void ignoresCaseOfSessionId() {
+        String session = "'Session':'%s'".formatted(session("", Duration.ZERO).toUpperCase(Locale.ROOT));
+
+        TxnResult result =
+                apply(kv("lock", "a", session), kv("check-session", "a", session), kv("unlock", "a", session));
+
+        assertThat(result.errors()).isNull();
     }
 
     @Test
