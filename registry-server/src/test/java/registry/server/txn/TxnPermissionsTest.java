@@ -20,7 +20,9 @@ import registry.server.TestServer;
 import registry.server.state.State;
 import registry.server.state.Tx;
 
-/** Tests the permissions of the operations that read, which must not reveal hidden objects. */
+/**
+ * Tests the permissions of operations that depend on each other, and of reads, which must not reveal hidden objects.
+ */
 class TxnPermissionsTest {
     private static final String NODE_ID = "11111111-2222-3333-4444-555555555555";
 
@@ -76,6 +78,36 @@ class TxnPermissionsTest {
         TxnResult result = run(String.join(",", ops), List.of("key:app/public:read"), false);
 
         assertThat(result.results()).map(row -> row.kv().key()).hasSize(4).containsOnly("app/public");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
+                    # The operation on the service | The check                                       | The denial
+                    'Verb':'set','Node':'n'    | 'Node':'n','Name':'up','ServiceID':'api'        |
+                    'Verb':'cas','Node':'N'    | 'Node':'n','Name':'up','ServiceID':'API'        |
+                    'Verb':'get','Node':'n'    | 'Node':'n','Name':'up','ServiceID':'api'        | node:write
+                    'Verb':'delete','Node':'n' | 'Node':'n','Name':'up','ServiceID':'api'        | node:write
+                    'Verb':'set','Node':'m'    | 'Node':'n','Name':'up','ServiceID':'api'        | node:write
+                    'Verb':'set','Node':'n'    | 'Node':'n','Name':'up','ServiceName':'api'      | node:write
+                    'Verb':'set','Node':'n'    | 'Node':'n','Name':'up','ServiceID':'web1'       | service:write
+                    'Verb':'set','Node':'n'    | 'Node':'n','Name':'disk','ServiceID':'api'      | node:write
+                    'Verb':'set','Node':'n'    | 'Node':'n','Name':'http','ServiceID':'api'      | service:write
+                    'Verb':'set','Node':'n'    | 'Node':'n','Name':'serfHealth','ServiceID':'api' | node:write
+                    """)
+    void serviceWriteCoversOnlyTheChecksOfTheInstanceThatItSets(String service, String check, String denial) {
+        String ops = """
+                {'Service':{%s,'Service':{'ID':'api','Service':'api'}}}, {'Check':{'Verb':'set','Check':{%s}}}
+                """.formatted(service, check);
+
+        List<TxnResult.Failure> errors =
+                run(ops, List.of("service:api:write", "node:n:read"), false).errors();
+
+        if (denial == null) {
+            assertThat(errors).isNull();
+        } else {
+            assertThat(errors)
+                    .anyMatch(error -> error.opIndex() == 1 && error.what().contains("lacks permission '" + denial));
+        }
     }
 
     /** Runs operations with rules of the form {@code resource:name:access}. */
