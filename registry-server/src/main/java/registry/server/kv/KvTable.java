@@ -1,6 +1,7 @@
 package registry.server.kv;
 
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
@@ -100,11 +101,12 @@ public final class KvTable {
         return state.table(PAIRS).viewBelow(prefix);
     }
 
-    /** Returns the locked pairs with the prefix, sorted by session. */
+    /** Returns the locked pairs with the prefix, sorted by key. */
     static List<KvPair> locked(StateView state, String prefix) {
         return state.table(PAIRS).groups(BY_SESSION).values().stream()
                 .flatMap(held -> held.values().stream())
                 .filter(pair -> pair.key().startsWith(prefix))
+                .sorted(Comparator.comparing(KvPair::key, Keys.BYTES))
                 .toList();
     }
 

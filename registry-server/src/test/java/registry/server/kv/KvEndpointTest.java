@@ -90,6 +90,21 @@ class KvEndpointTest {
     }
 
     @Test
+    void sortsLockedKeysOfSeveralSessionsByKey() {
+        test.register("{\"Node\":\"n\",\"Address\":\"10.0.0.1\"}");
+        for (String suffix : List.of("1", "2")) {
+            String session = test.createSession(new Session("", "", "n", 0, "", "", List.of(), null, 0, 0));
+            locked(Verb.LOCK, "a/" + suffix, session);
+            locked(Verb.LOCK, "b/" + suffix, session);
+        }
+
+        assertThat(test.list("GET /v1/kv/", "", "Key", "recurse", "locked"))
+                .containsExactly("a/1", "a/2", "b/1", "b/2");
+        assertThat(test.text("GET /v1/kv/", "", "keys", "locked", "separator=/"))
+                .isEqualTo("[\"a/\",\"b/\"]");
+    }
+
+    @Test
     void deletedKeyStaysAbsentWhenPrefixReturnsToIndexOfCachedResponse() {
         test.put("a/1", "1");
         test.put("a/2", "1");
