@@ -116,6 +116,18 @@ class UnrelatedWritesTest {
         }
     }
 
+    /** Otherwise, the end of the query would reveal whether the prefix has hidden keys. */
+    @Test
+    void prefixWithOnlyHiddenKeysCountsAsMissing() {
+        root.put("app/secret/a", "");
+        ServerRequest query = query("GET /v1/kv/", "app/secret/", "recurse");
+        TestServer.Pending open = watch(query, indexes(List.of(query)).get(query));
+
+        root.put("app/next", "");
+
+        assertThat(TestServer.get(open).found()).isFalse();
+    }
+
     private void writeAppData() {
         root.put("app/leader", "v" + version);
         register("n1", "web", version);

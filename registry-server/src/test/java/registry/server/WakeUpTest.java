@@ -14,7 +14,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
+import registry.api.KvWrite;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
 
@@ -80,6 +83,39 @@ class WakeUpTest {
         assertThat(node).isNotDone();
         test.deregister("{\"Node\":\"n1\"}");
         assertThat(TestServer.get(node).index()).isEqualTo(9);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "config/app/,     recurse, config/other/a/b, true",
+        "config/app/,     keys,    config/a,         true",
+        "config/app,      recurse, config/a,         true",
+        "config/a/b/,     recurse, config/a/c,       true",
+        "config/a/b/,     recurse, config/c,         false",
+        "config/app/,     recurse, config,           false",
+        "config/app/,     recurse, other/a,          false",
+        "config/app,      raw,     config/a,         false",
+        "config/present/, recurse, config/a,         false",
+        "config/deleted/, recurse, config/a,         false",
+        "config/tree/a/,  recurse, config/tree/b,    false",
+        "top/,            recurse, config/a,         false",
+        "top,             keys,    config/a,         false"
+    })
+    void neighborEndsOnlyTheQueryOfMissingPrefix(String name, String param, String neighbor, boolean isEnded) {
+        List.of("config/present/a", "config/deleted/a", "config/tree/a").forEach(key -> test.put(key, ""));
+        test.kv(KvWrite.Verb.DELETE, "config/deleted/a", "", 0, 0);
+        test.kv(KvWrite.Verb.DELETE_TREE, "config/tree/", "", 0, 0);
+        var waiting = test.startBlockingQuery("GET /v1/kv/", name, test.index("GET /v1/kv/", name, param), param);
+
+        test.put(neighbor, "1");
+        if (!isEnded) {
+            assertThat(waiting).isNotDone();
+            test.put(name, "1");
+        }
+
+        ApiResponse response = TestServer.get(waiting);
+        assertThat(response.found()).isEqualTo(!isEnded);
+        assertThat(response.index()).isEqualTo(test.consensus.index());
     }
 
     @Test

@@ -137,11 +137,6 @@ public class Spring {
                                                 + System.getenv("CLIENT_TOKEN"),
                                         "--spring.cloud.consul.port="
                                                 + System.getenv("REGISTRY_PORT"),
-                                        // Keep the wait time short. Spring's configuration watch
-                                        // sends one blocking query for each KV prefix in turn, and
-                                        // each query can block for this many seconds.
-                                        "--spring.cloud.consul.config.watch.wait-time=1",
-                                        "--spring.cloud.consul.config.watch.delay=100",
                                         "--spring.cloud.consul.discovery.hostname=127.0.0.1",
                                         "--spring.cloud.consul.discovery.instance-id="
                                                 + NAME
@@ -150,8 +145,21 @@ public class Spring {
                                         "--spring.cloud.consul.discovery.health-check-interval=1s",
                                         "--spring.cloud.consul.discovery.query-passing=true",
                                         "--spring.cloud.consul.discovery.metadata.k=v"),
-                                Stream.of(more))
+                                Stream.concat(watchOptions(), Stream.of(more)))
                         .toArray(String[]::new));
+    }
+
+    /**
+     * Returns the settings of the configuration watch, which queries each KV prefix in turn. By
+     * default, the query of a missing prefix blocks for 55 seconds unless a neighboring key changes.
+     * The limit of the quiet period was measured with a short wait.
+     */
+    private static Stream<String> watchOptions() {
+        return System.getenv("NEIGHBOR_LOG") == null
+                ? Stream.empty()
+                : Stream.of(
+                        "--spring.cloud.consul.config.watch.wait-time=1",
+                        "--spring.cloud.consul.config.watch.delay=100");
     }
 
     private static List<Integer> ports(DiscoveryClient discovery) {

@@ -215,12 +215,19 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
     private static ReadPlan tree(
             ServerRequest request, boolean mayBeEmpty, Function<Collection<KvPair>, Iterable<?>> toResponse) {
         String prefix = request.name();
-        return ReadPlan.of(
+        ReadPlan plan = ReadPlan.of(
                 List.of(KvTable.watchTree(prefix)), state -> KvTable.treeIndex(state, prefix), (state, _) -> {
                     Collection<KvPair> pairs =
                             request.has("locked") ? KvTable.locked(state, prefix) : KvTable.list(state, prefix);
                     return pairs.isEmpty() && !mayBeEmpty ? ApiResponse.empty(404) : toResponse.apply(pairs);
                 });
+        // Spring Cloud Consul watches several folders one after another, and most do not exist. It relies on Consul
+        // ending the query of a missing folder when a neighbor changes.
+        String parent = prefix.substring(0, prefix.lastIndexOf('/', prefix.length() - 2) + 1);
+        return parent.isEmpty()
+                ? plan
+                : plan.watching(
+                        state -> List.of(KvTable.watchTree(KvTable.isMissing(state, prefix) ? parent : prefix)));
     }
 
     /** Returns the distinct key names, each truncated after the first separator that follows the prefix. */

@@ -123,9 +123,17 @@ public final class KvTable {
      * the index of the whole store.
      */
     static long treeIndex(StateView state, String prefix) {
-        if (prefix.isEmpty()) {
-            return storeIndex(state);
-        }
+        long last = prefix.isEmpty() ? 0 : lastChange(state, prefix);
+        return last == 0 ? storeIndex(state) : last;
+    }
+
+    /** Returns whether a prefix has neither keys nor tombstones. */
+    static boolean isMissing(StateView state, String prefix) {
+        // Unlike isEmpty, the iterator stops at the first key that the caller may read.
+        return !list(state, prefix).iterator().hasNext() && lastChange(state, prefix) == 0;
+    }
+
+    private static long lastChange(StateView state, String prefix) {
         long last = state.table(PAIRS).largest(prefix, KvPair::modifyIndex);
         if (last == 0) {
             for (Tombstone tombstone : state.table(TOMBSTONES).above(prefix)) {
@@ -135,7 +143,7 @@ public final class KvTable {
         for (Tombstone tombstone : state.table(TOMBSTONES).below(prefix)) {
             last = Math.max(last, tombstone.index());
         }
-        return last == 0 ? storeIndex(state) : last;
+        return last;
     }
 
     /** Returns the index of the last change to any key. */

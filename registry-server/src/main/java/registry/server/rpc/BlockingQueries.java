@@ -9,6 +9,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
+import registry.common.acl.Authorizer;
 import registry.common.acl.CompiledPolicy;
 import registry.common.limit.MemoryBudget;
 import registry.rpc.ApiResponse;
@@ -137,12 +138,15 @@ public final class BlockingQueries implements AutoCloseable {
         Duration maxWait = request.maxWait();
         long deadlineNanos = System.nanoTime() + (maxWait.isNegative() ? 0 : maxWait.toNanos());
         CompiledPolicy rules = CompiledPolicy.ALL;
+        List<String> paths = readPlan.watches();
         if (canServe(request)) {
             State state = store.current();
-            rules = access.caller(state, request).rules();
+            Authorizer caller = access.caller(state, request);
+            rules = caller.rules();
             if (Long.compareUnsigned(readPlan.aclIndex(state), request.minIndex()) > 0) {
                 return;
             }
+            paths = responder.watches(request, readPlan, state, caller);
             if (request.consistency() != Consistency.STALE
                     && Long.compareUnsigned(request.minIndex(), state.index()) > 0) {
                 // The client's index is higher than the leader's, for example because it comes from a previous cluster.
@@ -156,7 +160,7 @@ public final class BlockingQueries implements AutoCloseable {
         try {
             while (true) {
                 // A wakeup removes the registration, so register again before checking the state.
-                boolean isTouched = watches.register(readPlan.watches(), wakeups) || readPlan.watchesAcls();
+                boolean isTouched = watches.register(paths, wakeups) || readPlan.watchesAcls();
                 watches.register(PERMISSIONS, wakeups);
                 if (abandonCount.get() != initialAbandonCount) {
                     throw ApiException.noLeader();
@@ -176,7 +180,7 @@ public final class BlockingQueries implements AutoCloseable {
             }
         } finally {
             waitingCount.decrementAndGet();
-            watches.deregister(readPlan.watches(), wakeups);
+            watches.deregister(paths, wakeups);
             watches.deregister(PERMISSIONS, wakeups);
         }
     }

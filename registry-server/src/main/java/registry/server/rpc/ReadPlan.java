@@ -1,6 +1,7 @@
 package registry.server.rpc;
 
 import java.util.List;
+import java.util.function.Function;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import registry.common.acl.Authorizer;
@@ -21,8 +22,14 @@ import registry.server.state.State;
  * @param index computes the index of the result, which is 0 if there has never been any data
  * @param query computes the result
  * @param cached whether the response may be cached
+ * @param watchSelector see {@link #watching}; null if the query always waits on {@code watches}
  */
-public record ReadPlan(List<String> watches, ToLongFunction<State> index, Query query, boolean cached) {
+public record ReadPlan(
+        List<String> watches,
+        ToLongFunction<State> index,
+        Query query,
+        boolean cached,
+        @Nullable Function<State, List<String>> watchSelector) {
     /**
      * A function that computes the result for one caller: either a value to send as JSON, or an {@link ApiResponse}.
      * {@link ReadResponder} adds the query metadata.
@@ -46,7 +53,7 @@ public record ReadPlan(List<String> watches, ToLongFunction<State> index, Query 
     }
 
     public static ReadPlan of(List<String> watches, ToLongFunction<State> index, Query query) {
-        return new ReadPlan(watches, index, query, true);
+        return new ReadPlan(watches, index, query, true, null);
     }
 
     /** Returns a read that never blocks and is never cached. */
@@ -59,7 +66,17 @@ public record ReadPlan(List<String> watches, ToLongFunction<State> index, Query 
      * does not.
      */
     public ReadPlan uncached() {
-        return new ReadPlan(watches, index, query, false);
+        return new ReadPlan(watches, index, query, false, watchSelector);
+    }
+
+    /**
+     * Returns a copy of this read whose watches depend on the data.
+     *
+     * @param selector returns paths that cover at least {@code watches}. It is called once, when a blocking query
+     *     starts, with the rows that the caller may read.
+     */
+    public ReadPlan watching(Function<State, List<String>> selector) {
+        return new ReadPlan(watches, index, query, cached, selector);
     }
 
     long index(State state) {

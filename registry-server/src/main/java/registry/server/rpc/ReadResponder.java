@@ -1,6 +1,7 @@
 package registry.server.rpc;
 
 import java.lang.ref.WeakReference;
+import java.util.List;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -88,7 +89,8 @@ final class ReadResponder {
                 validated.watches(),
                 validated.index(),
                 (state, caller) -> planner.apply(request).query().evaluate(state, caller),
-                validated.cached());
+                validated.cached(),
+                validated.watchSelector());
     }
 
     /** Implements {@link BlockingQueries#readNow}. */
@@ -138,6 +140,16 @@ final class ReadResponder {
                 && state.index() > 0
                 && consensus.lastContactMillis() != ReplicatedLog.NEVER;
         return !closed && (canServeStale || consensus.isReadyLeader());
+    }
+
+    /** Returns the paths on which a blocking query waits if it starts in the given state. */
+    List<String> watches(ServerRequest request, ReadPlan readPlan, State state, Authorizer caller) {
+        Function<State, List<String>> selector = readPlan.watchSelector();
+        return selector == null
+                ? readPlan.watches()
+                : ReadThrottle.run(
+                        request,
+                        throttle -> selector.apply(access.visible(state, caller, request, throttle::countRow)));
     }
 
     /**
