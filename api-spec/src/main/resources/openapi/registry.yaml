@@ -1593,7 +1593,7 @@ paths:
       operationId: queryCreate
       tags: [query]
       summary: Create a prepared query
-      description: 'Required ACL: `query:write`.'
+      description: 'Required ACL: `query:write`, for a template on its entire prefix (`query_prefix`).'
       parameters:
         - $ref: '#/components/parameters/dc'
         - $ref: '#/components/parameters/pretty'
@@ -1663,7 +1663,7 @@ paths:
       description: |-
         Replaces the whole definition.
 
-        Required ACL: `query:write`.
+        Required ACL: `query:write`, for a template on its entire prefix (`query_prefix`).
       parameters:
         - $ref: '#/components/parameters/dc'
       requestBody:
@@ -1681,7 +1681,7 @@ paths:
       operationId: queryDelete
       tags: [query]
       summary: Delete a prepared query
-      description: 'Required ACL: `query:write`.'
+      description: 'Required ACL: `query:write`, for a template on its entire prefix (`query_prefix`).'
       parameters:
         - $ref: '#/components/parameters/dc'
       responses:

@@ -87,7 +87,8 @@ public record Authorizer(String accessor, CompiledPolicy rules, boolean isUnrest
 
     private ApiException permissionDenied(Permission missing, String name, boolean prefix) {
         AclDenials.record(accessor, missing, prefix, true);
-        var permission = new Permission(missing.resource(), missing.access(), name);
+        String permission = new Permission(missing.resource(), missing.access(), name)
+                + (prefix ? " for the entire " + missing.resource() + "_prefix" : "");
         String text = accessor.equals(ANONYMOUS)
                 ? "anonymous token lacks permission %s. The anonymous token is used implicitly when a request does not specify a token."
                         .formatted(permission)

@@ -55,7 +55,8 @@ final class AuthorizerTest {
 
         caller.requirePrefix(Permission.write(Resource.KEY, "a/c"));
         assertThatThrownBy(() -> caller.requirePrefix(Permission.write(Resource.KEY, "a/b")))
-                .hasMessageStartingWith("Permission denied");
+                .hasMessageStartingWith("Permission denied")
+                .hasMessageEndingWith("lacks permission 'key:write' on \"a/b\" for the entire key_prefix");
         assertThat(caller.rules().grantsAnyWithPrefix(Permission.write(Resource.KEY, "")))
                 .isTrue();
         assertThat(caller.rules().grantsAnyWithPrefix(Permission.write(Resource.KEY, "z")))
