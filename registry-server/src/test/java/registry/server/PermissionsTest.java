@@ -162,6 +162,7 @@ class PermissionsTest {
         all.add(reads(UiEndpoint.COUNTS.name(), "", "", List.of(OPERATOR)));
         all.add(reads(StatusEndpoint.LEADER.name(), "", "", List.of()));
         all.add(reads(StatusEndpoint.PEERS.name(), "", "", List.of()));
+        all.add(reads("GET /v1/catalog/services", "", "web", List.of(S), "filter="));
         all.add(reads("GET /v1/catalog/services", "", "web", both, "filter=ServicePort == 0"));
         all.add(reads("GET /v1/catalog/services", "", "web", both, "node-meta=rack:a"));
         all.add(reads("GET /v1/internal/ui/nodes", "", "\"web\"", both));

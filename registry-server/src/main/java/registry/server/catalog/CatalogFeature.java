@@ -91,7 +91,9 @@ public final class CatalogFeature implements Feature {
     private static Predicate<Instance> visibleInstances(Authorizer caller, State state, ServerRequest request) {
         // Without the node-meta and filter parameters, the list of service names reveals nothing
         // about nodes. It therefore does not require node:read.
-        if (request.route() == CatalogEndpoint.SERVICES && !request.has("node-meta") && !request.has("filter")) {
+        if (request.route() == CatalogEndpoint.SERVICES
+                && !request.has("node-meta")
+                && request.first("filter").isEmpty()) {
             return instance -> caller.allows(
                     Permission.read(Resource.SERVICE, instance.service().service()));
         }
