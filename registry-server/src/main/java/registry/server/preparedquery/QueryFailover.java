@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -21,6 +22,7 @@ import registry.api.PreparedQuery;
 import registry.api.PreparedQuery.Failover;
 import registry.api.json.Json;
 import registry.common.limit.DecodingMemory;
+import registry.common.limit.LogRateLimiter;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
@@ -42,6 +44,7 @@ public record QueryFailover(
         Function<String, ServerClient> servers)
         implements ServerClient.Forwarding {
     private static final Logger log = LoggerFactory.getLogger(QueryFailover.class);
+    private static final LogRateLimiter WARNINGS = new LogRateLimiter(Duration.ofMinutes(1));
 
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
@@ -106,10 +109,12 @@ public record QueryFailover(
                 result = (ObjectNode) DecodingMemory.tree(
                         servers.apply(datacenter).call(remoteRequest).body());
             } catch (ApiException e) {
-                log.debug(
-                        "failed to execute prepared query in another datacenter: datacenter={} error=\"{}\"",
-                        datacenter,
-                        e.text());
+                if (WARNINGS.allows(datacenter)) {
+                    log.warn(
+                            "failed to execute prepared query in another datacenter: datacenter={} error=\"{}\"",
+                            datacenter,
+                            e.text());
+                }
                 continue;
             }
             if (!result.path("Nodes").isEmpty()) {
