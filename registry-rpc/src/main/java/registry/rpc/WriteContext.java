@@ -6,10 +6,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * The request ID of the write that the current thread is handling. The code that proposes commands reads the ID from
  * this context, so the ID does not have to be passed through every method. If an endpoint proposes several commands for
- * one write, it must propose them in the same order on every attempt.
+ * one write, it must propose them in the same order on every attempt, except for a {@linkplain #prepare preparation}.
  */
 public final class WriteContext {
     private static final ScopedValue<WriteContext> CURRENT = ScopedValue.newInstance();
+    private static final int PREPARATION_PART = -1;
 
     private final RequestId id;
     private int parts;
@@ -24,6 +25,20 @@ public final class WriteContext {
         return id == null
                 ? operation.call()
                 : ScopedValue.where(CURRENT, new WriteContext(id)).call(operation);
+    }
+
+    /**
+     * Runs a step that proposes one command ahead of a write's own, and that a retry may no longer need. That command
+     * gets a position of its own. Otherwise, the retry's own command would take its place and count as a duplicate.
+     */
+    public static void prepare(Runnable step) {
+        if (!CURRENT.isBound()) {
+            step.run();
+            return;
+        }
+        var context = new WriteContext(CURRENT.get().id);
+        context.parts = PREPARATION_PART;
+        ScopedValue.where(CURRENT, context).run(step);
     }
 
     /** Returns the current request ID, or null if there is none. */

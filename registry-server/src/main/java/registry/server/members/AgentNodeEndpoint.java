@@ -16,6 +16,7 @@ import registry.common.acl.Resource;
 import registry.common.identity.MembershipView;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
+import registry.rpc.WriteContext;
 import registry.server.catalog.CatalogFeature;
 import registry.server.catalog.CatalogOp;
 import registry.server.catalog.CatalogPermissions;
@@ -132,7 +133,8 @@ public record AgentNodeEndpoint(ServerContext server) {
         // The command itself removes a predecessor only if that has another node ID.
         predecessor
                 .filter(node -> !CatalogMembers.hasOtherId(node, registration.id()))
-                .ifPresent(node -> server.internalProposer().propose(removal(node)));
+                .ifPresent(node ->
+                        WriteContext.prepare(() -> server.internalProposer().propose(removal(node))));
         return ApiResponse.json(request, server.requestProposer().propose(command));
     }
 

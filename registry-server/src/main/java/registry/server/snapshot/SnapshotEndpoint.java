@@ -16,6 +16,7 @@ import registry.common.acl.Permission;
 import registry.common.acl.Resource;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
+import registry.rpc.WriteContext;
 import registry.server.feature.HeapAdmission;
 import registry.server.raft.Consensus;
 import registry.server.rpc.Proposer;
@@ -136,7 +137,7 @@ public record SnapshotEndpoint(
                 && part == 0
                 && other != null
                 && !other.restore().equals(restore)) {
-            proposer.propose(new RestoreOp.Drop(other.restore()));
+            WriteContext.prepare(() -> proposer.propose(new RestoreOp.Drop(other.restore())));
             log.info("discarded unfinished snapshot restore because a new one started: restore={}", other.restore());
         }
         return proposer.propose(step);

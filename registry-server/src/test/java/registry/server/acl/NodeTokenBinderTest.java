@@ -25,7 +25,9 @@ import registry.common.acl.DefaultPolicy;
 import registry.common.identity.MembershipView;
 import registry.common.task.Clock;
 import registry.rpc.Credential;
+import registry.rpc.RequestId;
 import registry.rpc.ServerRequest;
+import registry.rpc.WriteContext;
 import registry.server.TestServer;
 import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
@@ -275,6 +277,30 @@ class NodeTokenBinderTest {
         awaitBound("web", "second");
         awaitWakeUp().until(() -> serfHealth("web").equals(HealthCheck.PASSING));
         assertThat(CatalogTable.check(test.state(), "web", "disk")).isNull();
+    }
+
+    @Test
+    void retryRegistersNewInstallationIfTheFirstAttemptOnlyRemovedItsPredecessor() throws Exception {
+        announce("web", WEB, "second");
+        awaitWakeUp().until(() -> {
+            advance(CatalogMembers.CONFIRMATION_DELAY);
+            return serfHealth("web").equals(HealthCheck.CRITICAL);
+        });
+        var register = ServerRequest.of(
+                        AgentNodeEndpoint.REGISTER, new Credential.Token("root"), StateTokenResolver.digest("second"))
+                .withBody(Json.write(
+                        Map.of("Node", "web", "ID", WEB, "Address", "10.0.0.1", "Service", Map.of("Service", "api"))));
+        var id = new RequestId("agent", 1, 1);
+
+        test.consensus.stall();
+        var first = new TestServer.Pending(() -> WriteContext.as(id, () -> test.server.call(register)));
+        test.consensus.depose();
+        test.consensus.resume();
+        assertThatThrownBy(() -> TestServer.get(first)).hasMessageContaining("No cluster leader");
+        test.consensus.elect();
+        WriteContext.as(id.asRetry(), () -> test.server.call(register));
+
+        assertThat(CatalogTable.instance(test.state(), "web", "api")).isNotNull();
     }
 
     @Test

@@ -2,6 +2,7 @@ package registry.server.dedup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import java.nio.file.Path;
@@ -24,6 +25,10 @@ import registry.server.TestServer;
 import registry.server.config.AclConfig;
 import registry.server.kv.KvEndpoint;
 import registry.server.session.SessionEndpoint;
+import registry.server.snapshot.RestoreChunk;
+import registry.server.snapshot.RestoreOp;
+import registry.server.snapshot.RestoreTable;
+import registry.server.snapshot.SnapshotEndpoint;
 import registry.server.txn.TxnEndpoint;
 
 /**
@@ -185,5 +190,25 @@ class RetriedWritesTest {
         long index = test.consensus.index();
         assertThat(send(RETRY, "root", renew)).as("after the session has ended").contains("not found");
         assertThat(test.consensus.index()).as("the rejection needs no disk").isEqualTo(index);
+    }
+
+    @Test
+    void retryStagesChunkIfTheFirstAttemptOnlyDiscardedAnotherRestore() throws Exception {
+        var root = new Credential.Token("root");
+        test.server.write(SnapshotEndpoint.STAGE, root, new RestoreOp.Stage("old", 0, new byte[1]));
+        ServerRequest stage = ServerRequest.of(SnapshotEndpoint.STAGE, root)
+                .withBody(Json.write(new RestoreOp.Stage("new", 0, new byte[1])));
+
+        test.consensus.stall();
+        var first = new TestServer.Pending(() -> WriteContext.as(FIRST, () -> test.server.call(stage)));
+        test.consensus.depose();
+        test.consensus.resume();
+        assertThatThrownBy(() -> TestServer.get(first)).hasMessageContaining("No cluster leader");
+        test.consensus.elect();
+
+        assertThat(send(RETRY, "root", stage)).isEqualTo("200 true");
+        assertThat(test.state().table(RestoreTable.PARTS).rows().values())
+                .extracting(RestoreChunk::restore)
+                .containsExactly("new");
     }
 }
