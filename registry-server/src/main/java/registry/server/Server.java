@@ -127,6 +127,7 @@ public final class Server implements ServerClient, AutoCloseable {
                 config.nodeId(),
                 heap,
                 fsm::stateBytes,
+                fsm::applicationBytes,
                 Features.tables());
         Proposer proposer = wakingLeaderTasks(admission);
         retryFence = new RetryFence(store::current, log::propose);

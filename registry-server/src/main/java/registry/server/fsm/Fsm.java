@@ -252,6 +252,11 @@ public final class Fsm implements StateMachine {
         return heapReporter.stateBytes();
     }
 
+    /** Returns the estimated size of the keys, sessions and prepared queries. */
+    public long applicationBytes() {
+        return heapReporter.applicationBytes();
+    }
+
     @Override
     public Snapshot snapshot() {
         State state = store.current();

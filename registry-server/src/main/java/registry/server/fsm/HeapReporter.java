@@ -11,6 +11,7 @@ import registry.api.json.Json;
 import registry.common.identity.ServerStatus;
 import registry.common.os.HeapMonitor;
 import registry.common.os.HeapMonitor.Measurement;
+import registry.server.feature.ApplicationData;
 import registry.server.feature.TableSpec;
 import registry.server.snapshot.RestoreChunk;
 import registry.server.snapshot.RestoreTable;
@@ -50,10 +51,13 @@ final class HeapReporter {
             .<TableDef<?>>map(TableSpec::table)
             .collect(Collectors.toUnmodifiableSet());
 
+    private static final ApplicationData APPLICATION_DATA = new ApplicationData(Features.tables());
+
     private final HeapMonitor heap;
     private final ServerStatus.Heap unmeasured;
 
     private volatile long stateBytes;
+    private volatile long applicationBytes;
     private volatile boolean isReplacing;
 
     @GuardedBy("this")
@@ -77,6 +81,11 @@ final class HeapReporter {
     /** Returns the estimated size of the state, which is the same on all servers. */
     long stateBytes() {
         return stateBytes;
+    }
+
+    /** Returns the estimated size of the keys, sessions and prepared queries. */
+    long applicationBytes() {
+        return applicationBytes;
     }
 
     /** Returns the current report. May run a full garbage collection. */
@@ -127,13 +136,14 @@ final class HeapReporter {
         report = unmeasured;
     }
 
-    // Only the state machine thread writes stateBytes.
+    // Only the state machine thread writes the sizes.
     @SuppressWarnings("NonAtomicVolatileUpdate")
     void onCommit(Tx tx) {
         if (tx.isReplaced()) {
             onReplaced(tx);
         } else {
             stateBytes += bytes(tx.placed()) - bytes(tx.overwritten()) - bytes(tx.deletions());
+            applicationBytes += APPLICATION_DATA.growthBytes(tx);
             if (hasStagedArchive(tx)) {
                 isReplacing = true;
             } else if (isReplacing) {
@@ -153,6 +163,7 @@ final class HeapReporter {
                 total += bytes(table, row);
             }
         }
+        applicationBytes = APPLICATION_DATA.totalBytes(state);
         synchronized (this) {
             discardMeasurement();
             stateBytes = total;

@@ -7,13 +7,14 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
-import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.identity.ServerStatus;
 import registry.common.os.HeapMonitor;
+import registry.server.feature.ApplicationData;
 import registry.server.feature.HeapAdmission;
 import registry.server.feature.MemoryAccounting;
 import registry.server.feature.TableSpec;
@@ -69,6 +70,9 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
         }
     }
 
+    /** The size of the application data when a leader first saw in its term that a heap is five eighths full. */
+    private record Baseline(long term, long bytes) {}
+
     /** Orders heaps by how much they restrict writes, the most restrictive first. */
     private static final Comparator<Usage> MOST_RESTRICTIVE =
             Comparator.comparing(Level::of).reversed().thenComparingLong(Usage::maxBytes);
@@ -81,6 +85,8 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
     private final HeapMonitor localHeap;
     private final String localId;
     private final LongSupplier stateBytes;
+    private final LongSupplier applicationBytes;
+    private final ApplicationData applicationData;
 
     /** The Raft peers at the time when {@code heaps} last changed. */
     @GuardedBy("this")
@@ -89,9 +95,12 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
     @GuardedBy("this")
     private Map<String, ServerStatus.Heap> heaps = new HashMap<>();
 
-    /** The net growth of application data, in bytes, since the heap became five eighths full. */
+    /** The start of the first allowance, or null while no heap is five eighths full. */
     @GuardedBy("this")
-    private long applicationGrowthBytes;
+    private @Nullable Baseline baseline;
+
+    /** The number of bytes that the admitted commands in progress add to the application data. */
+    private final AtomicLong pendingBytes = new AtomicLong();
 
     /**
      * The number of bytes that updates have added to existing rows while the heap was at least three quarters full.
@@ -110,6 +119,7 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
      *
      * @param localId the node ID of this server
      * @param stateBytes supplies the estimated size of the current state
+     * @param applicationBytes supplies the estimated size of its {@link ApplicationData}
      */
     public MemoryAdmissionControl(
             Proposer next,
@@ -118,6 +128,7 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
             String localId,
             HeapMonitor localHeap,
             LongSupplier stateBytes,
+            LongSupplier applicationBytes,
             List<TableSpec<?>> tables) {
         tables.forEach(spec -> accounting.put(spec.table(), spec.memory()));
         this.next = next;
@@ -126,18 +137,33 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
         this.localId = localId;
         this.localHeap = localHeap;
         this.stateBytes = stateBytes;
+        this.applicationBytes = applicationBytes;
+        this.applicationData = new ApplicationData(tables);
     }
 
     @Override
     public <R> R propose(Op<R> op) {
-        if (consensus.isReadyLeader()) {
-            if (op instanceof RestoreOp.Commit restore) {
-                checkRestore(RestoreTable.heapBytes(store.current(), restore.restore()));
-            } else {
-                checkAdmission(op, measureLocalHeap());
-            }
+        if (!consensus.isReadyLeader()) {
+            return next.propose(op);
         }
-        return next.propose(op);
+        if (op instanceof RestoreOp.Commit restore) {
+            checkRestore(RestoreTable.heapBytes(store.current(), restore.restore()));
+            R result = next.propose(op);
+            renewAllowances();
+            return result;
+        }
+        long growth = admit(op, measureLocalHeap());
+        try {
+            return next.propose(op);
+        } finally {
+            pendingBytes.addAndGet(-growth);
+        }
+    }
+
+    private synchronized void renewAllowances() {
+        baseline = null;
+        updatedBytes = 0;
+        rejectedGrowthBytes = 0;
     }
 
     /** Returns a lower bound of the local live data that is exact enough for {@link Level#of}. */
@@ -192,27 +218,22 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
                 servers,
                 switch (Level.of(heap)) {
                     case NORMAL -> false;
-                    case LOW ->
-                        exceedsAllowance(applicationGrowthBytes, Math.max(rejectedGrowthBytes, SMALL_BYTES + 1), heap);
+                    case LOW -> exceedsAllowance(spentBytes(), Math.max(rejectedGrowthBytes, SMALL_BYTES + 1), heap);
                     case FULL -> true;
                 });
     }
 
-    private synchronized void checkAdmission(Op<?> op, long localBytes) {
+    /**
+     * Rejects a command that exceeds a limit. Otherwise returns the amount that it has added to {@link #pendingBytes}.
+     */
+    private synchronized long admit(Op<?> op, long localBytes) {
         Usage heap = usages(localBytes).stream().min(MOST_RESTRICTIVE).orElse(null);
-        if (heap != null && exceedsLimit(op, heap)) {
-            throw ApiException.rejected(
-                    "not enough heap memory on server \"%s\": delete data, %s", heap.node(), HeapMonitor.ADVICE);
+        if (heap == null || Level.of(heap) == Level.NORMAL) {
+            renewAllowances();
+            return 0;
         }
-    }
-
-    @GuardedBy("this")
-    private boolean exceedsLimit(Op<?> op, Usage heap) {
-        if (Level.of(heap) == Level.NORMAL) {
-            applicationGrowthBytes = 0;
-            updatedBytes = 0;
-            rejectedGrowthBytes = 0;
-            return false;
+        if (baseline == null || baseline.term() != consensus.term()) {
+            baseline = new Baseline(consensus.term(), applicationBytes.getAsLong());
         }
         boolean full = Level.of(heap) == Level.FULL;
         State before = store.current();
@@ -220,27 +241,36 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
         try {
             op.apply(tx);
         } catch (ApiException rejected) {
-            return false;
+            return 0;
         }
-        State after = tx.after();
-        long growth = tx.placed().stream()
-                        .mapToLong(change -> applicationGrowth(before, change))
-                        .sum()
-                - tx.deletions().stream().mapToLong(this::applicationBytes).sum();
-        if (exceedsAllowance(applicationGrowthBytes, growth, heap)) {
+        long growth = Math.max(0, applicationData.growthBytes(tx));
+        if (exceedsAllowance(spentBytes(), growth, heap)) {
             rejectedGrowthBytes = growth;
-            return true;
-        }
-        if (full && addsLimitedRows(before, after)) {
-            return true;
+            throw notEnoughMemory(heap);
         }
         long updated = full ? growthOfOtherRows(before, tx) : 0;
-        if (exceedsAllowance(updatedBytes, updated, heap)) {
-            return true;
+        if ((full && addsLimitedRows(before, tx.after())) || exceedsAllowance(updatedBytes, updated, heap)) {
+            throw notEnoughMemory(heap);
         }
         updatedBytes += updated;
-        applicationGrowthBytes += growth;
-        return false;
+        pendingBytes.addAndGet(growth);
+        return growth;
+    }
+
+    private static ApiException notEnoughMemory(Usage heap) {
+        return ApiException.rejected(
+                "not enough heap memory on server \"%s\": delete data, %s", heap.node(), HeapMonitor.ADVICE);
+    }
+
+    /**
+     * Returns how much of the first allowance is spent. This is measured in the committed state, because a dry run
+     * misses cascading deletes, and expirations bypass this proposer.
+     */
+    @GuardedBy("this")
+    private long spentBytes() {
+        return baseline == null || baseline.term() != consensus.term()
+                ? 0
+                : pendingBytes.get() + applicationBytes.getAsLong() - baseline.bytes();
     }
 
     /** An allowance is a sixteenth of the heap, of which large commands may use only half. */
@@ -271,22 +301,6 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
         return accounting.keySet().stream()
                 .anyMatch(table ->
                         accountingOf(table).rejectsNewRowsWhenFull() && size(after, table) > size(before, table));
-    }
-
-    /**
-     * Returns the estimated number of bytes that a written row adds to the application data. The result is negative if
-     * the row replaces a larger one.
-     */
-    private <R> long applicationGrowth(State before, Tx.Change<R> change) {
-        R replaced = replaced(before, change);
-        return applicationBytes(change)
-                - (replaced == null ? 0 : applicationBytes(new Tx.Change<>(change.table(), replaced)));
-    }
-
-    /** Returns the estimated size of a row in bytes, or 0 if its table does not hold application data. */
-    private <R> long applicationBytes(Tx.Change<R> change) {
-        ToLongFunction<R> rowBytes = accountingOf(change.table()).rowBytes();
-        return rowBytes == null ? 0 : rowBytes.applyAsLong(change.row());
     }
 
     // The cast is safe because a TableSpec pairs each table with a policy for the same row type.

@@ -284,7 +284,14 @@ class UnequalHeapsTest {
                 fsm = new Fsm(store, clock, () -> {}, () -> {}, _ -> {}, heap);
                 consensus = new LocalConsensus(fsm);
                 admission = new MemoryAdmissionControl(
-                        Simulation.this, store, consensus, name, heap, fsm::stateBytes, Features.tables());
+                        Simulation.this,
+                        store,
+                        consensus,
+                        name,
+                        heap,
+                        fsm::stateBytes,
+                        fsm::applicationBytes,
+                        Features.tables());
             }
 
             long live() {

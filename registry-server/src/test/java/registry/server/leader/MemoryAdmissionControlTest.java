@@ -3,13 +3,17 @@ package registry.server.leader;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.ByteArrayOutputStream;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.CatalogDeregistration;
 import registry.api.CatalogRegistration;
 import registry.api.KvWrite;
@@ -28,6 +32,7 @@ import registry.server.kv.KvOp;
 import registry.server.preparedquery.QueryOp;
 import registry.server.raft.Consensus;
 import registry.server.raft.LocalConsensus;
+import registry.server.rpc.Proposer;
 import registry.server.session.SessionOp;
 import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.RestoreOp;
@@ -56,6 +61,7 @@ class MemoryAdmissionControlTest {
             new HeapMonitor(
                     40 * MB, () -> live, () -> new HeapMonitor.OldGenUsage(live, live), () -> {}, new VirtualClock()),
             fsm::stateBytes,
+            fsm::applicationBytes,
             Features.tables());
 
     private static Op<?> register(String json) {
@@ -156,6 +162,44 @@ class MemoryAdmissionControlTest {
         }
     }
 
+    /** An expiration bypasses admission control. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void keysThatAreDeletedWithTheirSessionReturnTheirAllowance(boolean bypassesAdmission) {
+        Proposer ending = bypassesAdmission ? new LogProposer(consensus, fsm, new VirtualClock()) : limit;
+        limit.propose(new SessionOp.Destroy(SESSION));
+        live = 26 * MB;
+        for (int i = 0; i < 5; i++) {
+            limit.propose(
+                    new SessionOp.Create(new Session(SESSION, "", "n", 0, "delete", "", List.of(), null, 0, 0), 0));
+            assertThat(limit.propose(write(KvWrite.Verb.LOCK, "lock", 700_000))).isEqualTo(true);
+            assertRejected(set("new", 700_000), "\"n1\"");
+            ending.propose(new SessionOp.Destroy(SESSION));
+        }
+    }
+
+    @Test
+    void uncommittedWriteUsesAllowance() {
+        live = 26 * MB;
+        consensus.stall();
+        var first = CompletableFuture.runAsync(() -> limit.propose(set("new", 700_000)));
+        awaitWakeUp().until(() -> consensus.uncommitted() == 1);
+        assertRejected(set("newer", 700_000), "\"n1\"");
+        consensus.resume();
+        first.join();
+    }
+
+    @Test
+    void growthUnderAnotherLeaderUsesNoAllowance() {
+        live = 26 * MB;
+        limit.propose(set("key", 1));
+        new LogProposer(consensus, fsm, new VirtualClock()).propose(set("large", 3_000_000));
+        consensus.depose();
+        consensus.elect();
+
+        assertThat(limit.propose(set("new", 700_000))).isEqualTo(true);
+    }
+
     private void addPeer(Map<String, ServerStatus.Heap> reports) {
         consensus.setHeaps(
                 List.of(consensus.peers().getFirst(), new Consensus.Peer("id-2", "n2", "127.0.0.2:8300", false, true)),
@@ -221,6 +265,21 @@ class MemoryAdmissionControlTest {
                 .hasMessageContainingAll(HEAP_FULL_ERROR + "\"n1\"", "set REGISTRY_HEAP=128m");
         live = 20 * MB;
         assertThat(limit.propose(new RestoreOp.Commit("r", 1))).isEqualTo(true);
+    }
+
+    @Test
+    void restoredDataUsesNoAllowance() throws Exception {
+        var archive = new ByteArrayOutputStream();
+        limit.propose(set("key", 2_000_000));
+        SnapshotArchive.write(
+                new ArchiveInfo("", 1, 1, SnapshotArchive.VERSION, "", "", ""), store.current(), Fsm.TABLES, archive);
+        limit.propose(set("key", 1));
+        live = 26 * MB;
+        limit.propose(new RestoreOp.Stage("r", 0, archive.toByteArray()));
+        limit.propose(new RestoreOp.Commit("r", 1));
+
+        limit.propose(set("new", 700_000));
+        assertRejected(set("newer", 700_000), "\"n1\"");
     }
 
     @Test
