@@ -222,6 +222,10 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
             // fields, which are null or have no verb.
             each.properties()
                     .removeIf(step -> step.getValue().path("Verb").asText().isEmpty());
+            if (each.at("/Node/Verb").asText().startsWith("delete")
+                    && each.at("/Node/Node") instanceof ObjectNode node) {
+                node.remove("ID"); // Consul has deleted the node by its name.
+            }
             JsonNode kv = ((ObjectNode) each).remove("KV");
             steps.add(
                     kv == null ? ConsulStructMapper.record(each, Txn.Op.class) : new Txn.Op(kv(kv), null, null, null));

@@ -109,6 +109,18 @@ class RaftLogReplayerTest {
                 .isBetween(Instant.now().until(expires).toMillis(), 3_600_000L);
     }
 
+    @Test
+    void transactionDeletesNodeByNameAsConsulDid() throws IOException {
+        String id = "11111111-2222-3333-4444-555555555555";
+        replay(MessageType.REGISTER, Map.of("Node", "named", "Address", "10.0.0.1"));
+        replay(MessageType.REGISTER, Map.of("Node", "other", "ID", id, "Address", "10.0.0.2"));
+        var delete = Map.of("Verb", "delete", "Node", Map.of("Node", "named", "ID", id));
+
+        replay(MessageType.TXN, Map.of("Ops", List.of(Map.of("Node", delete))));
+
+        assertThat(replayer.state().table(CatalogTable.NODES).rows()).containsOnlyKeys("other");
+    }
+
     private static String timeAfter(String start, Random random) {
         return Instant.parse(start).plusNanos(random.nextLong(1L << 58)).toString();
     }
