@@ -387,10 +387,12 @@ class Choices:
     def catalog_step(self):
         verb = {'Verb': self.one('set', 'set', 'get', 'delete', 'cas', 'delete-cas', 'x')}
         node = self.one(*self.NODES)
+        # The ID belongs to no other name, and deletions have none. Otherwise registry would select the node by its ID.
+        node_id = '' if 'delete' in verb['Verb'] else self.one('', '11111111-2222-3333-4444-2%s%06d' % (RUN, self.NODES.index(node)))
         return self.one(
-            {'Node': {**verb, 'Node': {'Node': node, 'Address': '10.2.2.2'}}},
-            {'Service': {**verb, 'Node': node, 'Service': self.object(self.NODE_SERVICE, Service=self.one(*self.NAMES), ID=self.one(*self.IDS))}},
-            {'Check': {**verb, 'Check': self.object(self.NODE_CHECK, Node=node, CheckID=self.one(*self.CHECKS), Name='alive')}},
+            {'Node': {**verb, 'Node': {'Node': node, 'ID': node_id, 'Address': '10.2.2.2'}}},
+            {'Service': {**verb, 'Node': node, 'Service': self.object(self.NODE_SERVICE, Service=self.one(*self.NAMES), ID=self.one(*self.IDS, '', ''))}},
+            {'Check': {**verb, 'Check': self.object(self.NODE_CHECK, Node=node, CheckID=self.one(*self.CHECKS, '', ''), Name='alive')}},
         )
 
     def health(self):
