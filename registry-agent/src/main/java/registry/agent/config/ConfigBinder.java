@@ -34,13 +34,15 @@ import registry.server.config.ServerConfig;
 /**
  * Converts the merged settings to an {@link AgentConfig}. Rejects invalid values and conflicting combinations of keys.
  *
+ * @param currentHost the host for the templates of reloadable keys. All other keys use {@code hostAtStartup}.
  * @param joinProblems receives the problems that let the agent start, but may keep it from reaching its cluster or its
  *     primary datacenter
  */
 record ConfigBinder(
         Settings settings,
         boolean devMode,
-        HostDefaults hostDefaults,
+        HostDefaults hostAtStartup,
+        HostDefaults currentHost,
         Consumer<String> warnings,
         Consumer<String> joinProblems) {
     static final List<String> JOIN_KEYS = List.of("start_join", "retry_join", "start_join_wan", "retry_join_wan");
@@ -53,10 +55,10 @@ record ConfigBinder(
         AgentConfig.NodeConfig node = node();
         boolean server = node.server();
         ServerConfig.Options serverOptions = server(server);
-        var addresses = new AddressBinder(node.isolated() ? withoutJoinAddresses() : settings, hostDefaults, warnings);
+        var addresses = new AddressBinder(node.isolated() ? withoutJoinAddresses() : settings, hostAtStartup, warnings);
         AgentConfig.Addresses bound = addresses.bind();
         Ports ports = ports(server);
-        AgentConfig.Dns dns = new DnsBinder(settings, settings.section("dns_config"), hostDefaults, warnings)
+        AgentConfig.Dns dns = new DnsBinder(settings, settings.section("dns_config"), currentHost, warnings)
                 .bind(addresses.listeners("dns"));
         var tls = new TlsBinder(settings, warnings);
         AgentConfig.Https https = tls.https(ports.https() < 0 ? List.of() : addresses.listeners("https"));
@@ -273,7 +275,7 @@ record ConfigBinder(
     }
 
     private String nodeName() {
-        String name = settings.getString("node_name", hostDefaults.hostName()).strip();
+        String name = settings.getString("node_name", hostAtStartup.hostName()).strip();
         throwIf(name.isEmpty(), "node_name cannot be empty");
         if (!DefinitionValidator.isDnsName(name)) {
             warnings.accept(
@@ -460,7 +462,7 @@ record ConfigBinder(
         Settings telemetry = settings.section("telemetry");
         return new AgentConfig.Telemetry(
                 telemetry.getDuration("prometheus_retention_time"),
-                telemetry.getBoolean("disable_hostname") ? "" : hostDefaults.hostName(),
+                telemetry.getBoolean("disable_hostname") ? "" : hostAtStartup.hostName(),
                 telemetry.getString("metrics_prefix"),
                 !telemetry.getBoolean("disable_compat_1.9"),
                 new AgentConfig.MetricsTargets(

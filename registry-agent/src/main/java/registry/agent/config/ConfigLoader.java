@@ -122,9 +122,11 @@ public final class ConfigLoader {
         LoadedConfig next = load(sources, hostDefaults);
         ConfigException.throwIf(!next.healthWatchErrors().isEmpty(), "%s", String.join("\n", next.healthWatchErrors()));
         var effective = new Settings(running.withReloadableValuesOf(next), SettingsTable.CONFIG);
-        AgentConfig config = new ConfigBinder(effective, sources.devMode(), hostDefaults, _ -> {}, _ -> {})
+        HostDefaults hostAtStartup = running.hostAtStartup();
+        AgentConfig config = new ConfigBinder(
+                        effective, sources.devMode(), hostAtStartup, hostDefaults, _ -> {}, _ -> {})
                 .bind(next.config().definitions());
-        return new LoadedConfig(config, next.warnings(), next.errors(), List.of(), next.settings());
+        return new LoadedConfig(config, next.warnings(), next.errors(), List.of(), next.settings(), hostAtStartup);
     }
 
     /**
@@ -256,14 +258,20 @@ public final class ConfigLoader {
         var binder = new ConfigBinder(
                 new Settings(settings, SettingsTable.CONFIG),
                 sources.devMode(),
-                hostDefaults,
+                /* hostAtStartup= */ hostDefaults,
+                /* currentHost= */ hostDefaults,
                 warnings::add,
                 isReporting ? errors::add : warnings::add);
         AgentConfig config = binder.bind(definitions);
         rejectForbiddenScripts(config);
         checkHttpsCertificate(config);
         return new LoadedConfig(
-                config, List.copyOf(warnings), List.copyOf(errors), List.copyOf(healthWatchErrors), settings);
+                config,
+                List.copyOf(warnings),
+                List.copyOf(errors),
+                List.copyOf(healthWatchErrors),
+                settings,
+                hostDefaults);
     }
 
     /**

@@ -17,13 +17,15 @@ import registry.agent.config.ValueType.Section;
  * @param healthWatchErrors those of the errors that concern a {@code health} watch. They also fail a reload, so that a
  *     typo does not stop a working watch.
  * @param settings the merged values of all keys that were set, except services, checks and watches
+ * @param hostAtStartup the source of the node's default name and addresses, which a reload must not change
  */
 public record LoadedConfig(
         AgentConfig config,
         List<String> warnings,
         List<String> errors,
         List<String> healthWatchErrors,
-        ObjectNode settings) {
+        ObjectNode settings,
+        HostDefaults hostAtStartup) {
     private static final Pattern RPC_TLS_KEY =
             Pattern.compile("(tls\\.(defaults|internal_rpc)\\.|auto_encrypt\\.|ca_|verify_).*|(cert|key)_file");
 

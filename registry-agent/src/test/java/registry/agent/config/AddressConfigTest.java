@@ -160,6 +160,35 @@ class AddressConfigTest {
         assertThat(config.gossip().retryJoin()).containsExactly("10.0.0.1", "10.9.0.1");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"0.0.0.0", "{{ GetPrivateIP }}"})
+    void reloadKeepsNameAndAddressesAfterHostHasChanged(String bind) {
+        LoadedConfig running = sources.host("10.0.0.1/24")
+                .file("a.hcl", "bind_addr = \"%s\" advertise_addr_wan = \"{{ GetPublicIP }}\"".formatted(bind))
+                .load();
+        sources.hostName("renamed").host("10.0.0.2/24", "8.8.8.8/24");
+
+        AgentConfig reloaded = sources.reload(running).config();
+
+        assertThat(reloaded.catalogNode("id")).isEqualTo(running.config().catalogNode("id"));
+        assertThat(reloaded.addresses()).isEqualTo(running.config().addresses());
+    }
+
+    @Test
+    void reloadedFilesCanReferToNewInterface() {
+        LoadedConfig running = sources.host("10.0.0.1/24").file("a.hcl", "").load();
+        sources.host("10.0.0.1/24", "10.9.0.1/24").write("a.hcl", """
+                        bind_addr = "{{ GetInterfaceIP `eth1` }}"
+                        recursors = ["{{ GetInterfaceIP `eth1` }}"]
+                        """);
+
+        LoadedConfig next = sources.reload(running);
+
+        assertThat(running.changesRequiringRestart(next)).containsExactly("bind_addr");
+        assertThat(next.config().addresses().advertise()).isEqualTo("10.0.0.1");
+        assertThat(next.config().dns().recursion().servers()).containsExactly(new InetSocketAddress("10.9.0.1", 53));
+    }
+
     @Test
     void separatesCloudAutoJoinEntriesAndSkipsUnusableOnes() throws ConfigException {
         sources.file("a.json", """

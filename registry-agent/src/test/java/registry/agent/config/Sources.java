@@ -25,6 +25,7 @@ final class Sources {
     private final ObjectNode flags = JsonNodeFactory.instance.objectNode();
     private List<HostAddress> addresses = List.of(address("eth0", "10.0.0.7/24"));
     private final List<String> fragments = new ArrayList<>();
+    private String hostName = "here";
     private boolean dev;
     private String format = "";
 
@@ -89,6 +90,11 @@ final class Sources {
         return this;
     }
 
+    Sources hostName(String name) {
+        hostName = name;
+        return this;
+    }
+
     /** Sets the host's addresses, on the interfaces {@code eth0}, {@code eth1} and so on. */
     Sources host(String... networks) {
         addresses = IntStream.range(0, networks.length)
@@ -104,13 +110,15 @@ final class Sources {
     }
 
     LoadedConfig load() throws ConfigException {
-        var hostDefaults = new HostDefaults("here", addresses);
+        var hostDefaults = new HostDefaults(hostName, addresses);
         return ConfigLoader.load(new ConfigSources(dev, paths, format, fragments, flags), hostDefaults);
     }
 
     LoadedConfig reload(LoadedConfig running) {
         return ConfigLoader.reload(
-                new ConfigSources(dev, paths, format, fragments, flags), running, new HostDefaults("here", addresses));
+                new ConfigSources(dev, paths, format, fragments, flags),
+                running,
+                new HostDefaults(hostName, addresses));
     }
 
     AgentConfig config() throws ConfigException {
