@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -29,8 +30,8 @@ import registry.it.fixture.Sandbox;
 import registry.testsupport.RequiresPrograms;
 
 /**
- * Tests how an agent interacts with its host: inherited process settings, endpoints that support only TLS 1.0, and host
- * names whose address changes.
+ * Tests how an agent interacts with its host: inherited process settings, endpoints that support only TLS 1.0, host
+ * names whose address changes, and the order of its own addresses.
  */
 final class HostSettingsIT {
     private static final String DEFINITIONS = """
@@ -43,16 +44,48 @@ final class HostSettingsIT {
     @TempDir
     private Path directory;
 
+    private static Sandbox openSandbox() {
+        try {
+            return Sandbox.open();
+        } catch (IOException e) {
+            return Assumptions.abort(e.getMessage());
+        }
+    }
+
+    /** The expected addresses are those that Consul 1.7.3 chooses. */
+    @Test
+    void templatesPreferPrimaryAddressFirstInterfaceAndBestDefaultRoute() {
+        try (Sandbox sandbox = openSandbox()) {
+            Launcher.Result network = sandbox.sh("""
+                    set -e
+                    ip link add lan0 type veth peer name peer0
+                    ip link add lan1 type veth peer name peer1
+                    for link in lan0 peer0 lan1 peer1; do ip link set $link up; done
+                    ip addr add 10.1.0.50/24 dev lan0
+                    ip addr add 10.1.0.100/24 dev lan0
+                    ip addr add 10.1.0.2/24 dev lan0 label lan0:vip
+                    ip addr add 10.2.0.50/24 dev lan1
+                    ip route add 0.0.0.0/1 dev eth0
+                    ip route add default dev lan0 metric 200
+                    ip route add default dev lan1 metric 100
+                    """);
+            assertThat(network.exit()).as(network.all()).isZero();
+
+            assertThat(Stream.of(
+                                    "GetInterfaceIP `lan0`",
+                                    "GetAllInterfaces | include `name` `^lan` | attr `address`",
+                                    "GetPrivateIP")
+                            .map(template -> sandbox.sh("%s setup -server -acl -force -config-dir=%s -bind='{{ %s }}'"
+                                    .formatted(Launcher.registry(), directory, template)))
+                            .map(result -> result.all().replaceFirst("(?s).*a server at ([\\d.]+)\\..*", "$1")))
+                    .containsExactly("10.1.0.50", "10.1.0.50", "10.2.0.50");
+        }
+    }
+
     @Test
     @RequiresPrograms({"curl", "jq", "openssl"})
     void checksInheritJavaOptionsAcceptLegacyTlsAndFollowDnsChanges() throws Exception {
-        Sandbox sandbox;
-        try {
-            sandbox = Sandbox.open();
-        } catch (IOException e) {
-            Assumptions.abort(e.getMessage());
-            return;
-        }
+        Sandbox sandbox = openSandbox();
         Path file = Files.writeString(directory.resolve("checks.json"), DEFINITIONS);
         Path log = directory.resolve("log");
         sandbox.sh("echo 127.0.0.1 moved.test >/etc/hosts");

@@ -171,7 +171,7 @@ record AddressTemplate(String key, HostDefaults host) {
 
     /**
      * Returns the host's routable addresses: the private ones if {@code isPrivate} is true, and otherwise the public
-     * ones. The addresses of interfaces with a default route come first. Ties are broken in favor of IPv4, and then of
+     * ones. The addresses of the default route's interface come first. Ties are broken in favor of IPv4, and then of
      * larger networks.
      */
     private List<HostAddress> forwardable(boolean isPrivate) {

@@ -6,12 +6,15 @@ import java.net.NetworkInterface;
 import java.net.SocketException;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.Comparator;
 import java.util.List;
-import java.util.Set;
 import registry.common.os.TextFiles;
 
-/** The properties of the host from which default settings are derived. */
+/**
+ * The properties of the host from which default settings are derived.
+ *
+ * @param addresses in the kernel's order, in which an interface's primary IPv4 address precedes a floating one
+ */
 record HostDefaults(String hostName, List<HostAddress> addresses) {
     private static final Path IPV4_ROUTES = Path.of("/proc/net/route");
     private static final Path IPV6_ROUTES = Path.of("/proc/net/ipv6_route");
@@ -21,16 +24,20 @@ record HostDefaults(String hostName, List<HostAddress> addresses) {
 
     static HostDefaults local() {
         try {
-            Set<String> defaultRoutes = defaultRoutes();
+            String defaultInterface = defaultInterface();
             var found = new ArrayList<HostAddress>();
-            for (NetworkInterface each : NetworkInterface.networkInterfaces().toList()) {
-                for (InterfaceAddress address : each.getInterfaceAddresses()) {
+            // The JDK lists both the interfaces and their addresses in reverse.
+            List<NetworkInterface> interfaces = NetworkInterface.networkInterfaces()
+                    .sorted(Comparator.comparingInt(NetworkInterface::getIndex))
+                    .toList();
+            for (NetworkInterface each : interfaces) {
+                for (InterfaceAddress address : each.getInterfaceAddresses().reversed()) {
                     found.add(new HostAddress(
                             each.getName(),
                             address.getAddress(),
                             address.getNetworkPrefixLength(),
                             each.isUp(),
-                            defaultRoutes.contains(each.getName())));
+                            each.getName().equals(defaultInterface)));
                 }
             }
             String name = String.join("", TextFiles.lines(Path.of("/proc/sys/kernel/hostname")));
@@ -40,13 +47,15 @@ record HostDefaults(String hostName, List<HostAddress> addresses) {
         }
     }
 
-    /** Returns the names of the interfaces that have a default route. */
-    private static Set<String> defaultRoutes() {
-        var names = new HashSet<String>();
+    /**
+     * Returns the interface of the preferred default route, or an empty string if there is none. The kernel lists the
+     * route with the lowest metric first.
+     */
+    private static String defaultInterface() {
         for (String line : TextFiles.lines(IPV4_ROUTES)) {
             String[] columns = line.strip().split("\\s+", -1);
-            if (columns.length > 7 && columns[1].equals("00000000")) {
-                names.add(columns[0]);
+            if (columns.length > 7 && columns[1].equals("00000000") && columns[7].equals("00000000")) {
+                return columns[0];
             }
         }
         for (String line : TextFiles.lines(IPV6_ROUTES)) {
@@ -55,9 +64,9 @@ record HostDefaults(String hostName, List<HostAddress> addresses) {
                     && columns[0].equals("0".repeat(32))
                     && columns[1].equals("00")
                     && !columns[9].equals("lo")) {
-                names.add(columns[9]);
+                return columns[9];
             }
         }
-        return names;
+        return "";
     }
 }
