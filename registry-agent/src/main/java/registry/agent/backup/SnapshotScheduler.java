@@ -21,7 +21,7 @@ import registry.common.task.Loop;
 /**
  * A background task that saves a snapshot whenever the cluster's newest one is at least one interval old. Only the
  * process that is elected as the snapshot owner saves snapshots. A failed snapshot is retried after a minute, or after
- * the interval if that is shorter.
+ * the interval if that is shorter. With an upload command, only this process's own successes count.
  */
 public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(SnapshotScheduler.class);
@@ -158,7 +158,8 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
         if (last != null && !hasPassed(interval, last, now)) {
             return false;
         }
-        Instant newest = store.newest(cluster).orElse(null);
+        // A file does not show whether the command has uploaded it.
+        Instant newest = store.hasCommand() ? null : store.newest(cluster).orElse(null);
         if (newest != null && (last == null || newest.isAfter(last))) {
             // The directory has a newer snapshot than this scheduler knows of. That snapshot was
             // saved before this process started, or by another process that shares the directory.
@@ -172,7 +173,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
      * Returns whether {@code time} has elapsed since {@code since}. Also returns true if the clock has been set back to
      * before {@code since}.
      */
-    private static boolean hasPassed(Duration time, Instant since, Instant now) {
+    static boolean hasPassed(Duration time, Instant since, Instant now) {
         return now.isBefore(since) || !now.isBefore(since.plus(time));
     }
 

@@ -1,5 +1,7 @@
 package registry.agent.backup;
 
+import static registry.agent.backup.SnapshotScheduler.hasPassed;
+
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -79,15 +81,23 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         }
     }
 
-    private record SnapshotFile(Path file, long id, String clusterId) {}
+    private record SnapshotFile(Path file, long id, String clusterId) {
+        Instant time() {
+            return Instant.ofEpochSecond(0, id);
+        }
+    }
 
     public SnapshotStore {
         directory = Objects.requireNonNullElse(config.path(), directory);
     }
 
+    boolean hasCommand() {
+        return !config.command().isEmpty();
+    }
+
     /** Returns the time at which a cluster's newest snapshot was saved, if it has one. */
     public Optional<Instant> newest(String clusterId) throws IOException {
-        return listSnapshots(clusterId).stream().findFirst().map(each -> Instant.ofEpochSecond(0, each.id));
+        return listSnapshots(clusterId).stream().findFirst().map(SnapshotFile::time);
     }
 
     /** Returns a cluster's newest snapshot, or that of any cluster if {@code clusterId} is empty. */
@@ -161,7 +171,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
                 Files.deleteIfExists(file);
             }
         }
-        prune(info.clusterId());
+        prune(info.clusterId(), now);
         return saved;
     }
 
@@ -199,7 +209,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     }
 
     private void runCommand(Path file) throws IOException, InterruptedException {
-        if (config.command().isEmpty()) {
+        if (!hasCommand()) {
             return;
         }
         Duration timeout = Collections.max(List.of(MIN_COMMAND_TIMEOUT, config.interval()));
@@ -223,9 +233,16 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         }
     }
 
-    private void prune(String clusterId) throws IOException {
-        for (SnapshotFile old :
-                listSnapshots(clusterId).stream().skip(config.retain()).toList()) {
+    private void prune(String clusterId, Instant now) throws IOException {
+        var files = new ArrayList<>(listSnapshots(clusterId));
+        // With a command, every start saves a snapshot. Keep only the first and the last one of an interval, or a
+        // crash loop would push older snapshots out of retention.
+        if (hasCommand()
+                && files.size() > 2
+                && !hasPassed(config.interval(), files.get(2).time(), now)) {
+            Files.deleteIfExists(files.remove(1).file);
+        }
+        for (SnapshotFile old : files.stream().skip(config.retain()).toList()) {
             Files.deleteIfExists(old.file);
         }
     }

@@ -203,6 +203,35 @@ class SnapshotSchedulerTest {
     }
 
     @Test
+    void fileOfFailedUploadIsNoSuccessAfterRestart() throws Exception {
+        assertThat(scheduler(store(5, dir, "exit 3")).saveIfDue()).isInstanceOf(Failed.class);
+        clock.setNow(START.plusSeconds(10));
+
+        var restarted = scheduler(store(5, dir, "exit 3"));
+        assertThat(restarted.saveIfDue()).isInstanceOf(Failed.class);
+        Map<String, Double> gauges = new HashMap<>();
+        restarted.read((name, value, labels) -> gauges.put(name, value));
+        assertThat(gauges).containsEntry("snapshot_agent.last_success", 0.0);
+
+        var repaired = scheduler(store(5, dir, "true"));
+        assertThat(repaired.saveIfDue()).isEqualTo(new Saved());
+        assertThat(repaired.saveIfDue()).isEqualTo(new NotDue());
+    }
+
+    @Test
+    void uploadsAfterRestartsDoNotPushOlderSnapshotsOutOfRetention() throws Exception {
+        save(scheduler(store(4, dir, "true")), 3);
+        Instant last = START.plus(HOUR.multipliedBy(2));
+
+        for (int minute = 1; minute <= 5; minute++) {
+            clock.setNow(last.plusSeconds(60L * minute));
+            assertThat(scheduler(store(4, dir, "true")).saveIfDue()).isEqualTo(new Saved());
+        }
+
+        assertThat(files()).containsExactly(name(START), name(START.plus(HOUR)), name(last), name(clock.now()));
+    }
+
+    @Test
     void reportsMetricsOnlyOnOwner() throws Exception {
         Map<String, Double> gauges = new HashMap<>();
         var scheduler = scheduler(store(1, dir, ""));
