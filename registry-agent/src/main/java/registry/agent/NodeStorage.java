@@ -9,8 +9,6 @@ import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
-import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -164,12 +162,6 @@ final class NodeStorage {
         }
         GossipMembership gossip = gossip(node.id());
         shutdown.onSignal(gossip::cancelStartupWaits);
-        if (raftStorage != null && config.node().isolated()) {
-            // Bootstrap permanently before any member can connect. With the name and address of a stopped server, this
-            // agent would otherwise join that server's cluster as its reinstallation.
-            raftStorage.bind(UUID.randomUUID().toString(), List.of(raftStorage.raftId()));
-            raftStorage.confirm();
-        }
         if (raftStorage != null && !raftStorage.hasPeers() && gossip.hasSeeds()) {
             gossip.open();
         } else {

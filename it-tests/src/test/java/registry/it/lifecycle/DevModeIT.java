@@ -13,9 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
-import registry.it.fixture.Cluster;
 import registry.it.fixture.Launcher;
-import registry.it.fixture.Node;
 
 /** Tests where an agent with {@code -dev} keeps its files. {@code HarmlessCommandsIT} gives it a real server's data. */
 final class DevModeIT {
@@ -77,27 +75,6 @@ final class DevModeIT {
             stop(agent);
         }
         assertThat(file).hasContent("kept");
-    }
-
-    @Test
-    void doesNotTakePlaceOfFormerServerWhoseClusterContactsIt() throws Exception {
-        try (Cluster cluster = Cluster.of(1).later(1).onLoopback().start()) {
-            Node real = cluster.node("s1");
-            Node former = cluster.node("s2");
-            real.put("/v1/kv/price", "42");
-            former.restart();
-            await().until(() -> former.get("/v1/kv/price?stale").isOk());
-            former.leave();
-
-            former.agent().arguments("-dev");
-            former.restart();
-            real.put("/v1/agent/join/" + former.address(), "");
-
-            await().until(() -> former.agent().log().contains("belongs to another cluster")
-                    || former.get("/v1/kv/price").isOk());
-            assertThat(former.get("/v1/kv/price").status()).isEqualTo(404);
-            assertThat(former.agent().log()).doesNotContain("set the Raft data aside");
-        }
     }
 
     @Test

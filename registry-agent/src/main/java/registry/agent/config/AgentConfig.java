@@ -104,13 +104,9 @@ public record AgentConfig(
     /**
      * The identity and role of the node. {@code id} is empty unless it is configured. In dev mode, {@code dataDir} may
      * be null, and is not where the agent keeps its data.
-     *
-     * @param isolated whether this is a development agent whose {@code dataDir} belongs to a real agent. It then has
-     *     that agent's configuration, and must stay out of that agent's cluster.
      */
     public record NodeConfig(
             boolean devMode,
-            boolean isolated,
             boolean server,
             @Nullable Path dataDir,
             String datacenter,

@@ -45,8 +45,6 @@ record ConfigBinder(
         HostDefaults currentHost,
         Consumer<String> warnings,
         Consumer<String> joinProblems) {
-    static final List<String> JOIN_KEYS = List.of("start_join", "retry_join", "start_join_wan", "retry_join_wan");
-
     private static final Pattern DATACENTER = Pattern.compile("[a-z0-9_-]+");
     private static final Pattern UUID = Pattern.compile("[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}");
     private static final List<String> LOG_LEVELS = List.of("TRACE", "DEBUG", "INFO", "WARN", "ERR");
@@ -55,7 +53,7 @@ record ConfigBinder(
         AgentConfig.NodeConfig node = node();
         boolean server = node.server();
         ServerConfig.Options serverOptions = server(server);
-        var addresses = new AddressBinder(node.isolated() ? withoutJoinAddresses() : settings, hostAtStartup, warnings);
+        var addresses = new AddressBinder(settings, hostAtStartup, warnings);
         AgentConfig.Addresses bound = addresses.bind();
         Ports ports = ports(server);
         AgentConfig.Dns dns = new DnsBinder(settings, settings.section("dns_config"), currentHost, warnings)
@@ -101,12 +99,10 @@ record ConfigBinder(
 
     private AgentConfig.NodeConfig node() {
         Settings locality = settings.section("locality");
-        Path dataDir = dataDir();
         return new AgentConfig.NodeConfig(
                 devMode,
-                devMode && dataDir != null && mayBelongToAgent(dataDir),
                 settings.getBoolean("server"),
-                dataDir,
+                dataDir(),
                 datacenter(),
                 nodeName(),
                 nodeId(),
@@ -114,28 +110,6 @@ record ConfigBinder(
                 !locality.tree().isEmpty()
                         ? new Locality(locality.getString("region"), locality.getString("zone"))
                         : null);
-    }
-
-    /**
-     * Returns whether a directory has registry's database or Consul's gossip state, or cannot be searched for them.
-     * Consul's development agent writes only a node ID.
-     */
-    private static boolean mayBelongToAgent(Path dataDir) {
-        if (Files.exists(dataDir) && !Files.isDirectory(dataDir)) {
-            return false;
-        }
-        return !Files.notExists(dataDir.resolve("db")) || !Files.notExists(dataDir.resolve("serf"));
-    }
-
-    private Settings withoutJoinAddresses() {
-        var tree = settings.tree().deepCopy();
-        for (String key : JOIN_KEYS) {
-            if (tree.remove(key) != null) {
-                warnings.accept(key + " is ignored with -dev, because data_dir belongs to a real agent: "
-                        + "to join anyway, set another data_dir");
-            }
-        }
-        return new Settings(tree, settings.section());
     }
 
     private ServerConfig.Options server(boolean server) {

@@ -42,9 +42,8 @@ public final class ConfigLoader {
             Set.of("service.connect", "service.kind", "service.proxy", "primary_gateways");
 
     /** The keys with which a real agent's file would give a test cluster access to that agent's files or cluster. */
-    private static final List<String> KEYS_IGNORED_IN_TEST_CLUSTER = Stream.concat(
-                    Stream.of("snapshot_agent", "pid_file", "log_file"), ConfigBinder.JOIN_KEYS.stream())
-            .toList();
+    private static final List<String> KEYS_IGNORED_IN_TEST_CLUSTER = List.of(
+            "snapshot_agent", "pid_file", "log_file", "start_join", "retry_join", "start_join_wan", "retry_join_wan");
 
     private static final String DEV_DEFAULTS = """
             {"server": true, "bind_addr": "127.0.0.1", "log_level": "DEBUG", "enable_debug": true,

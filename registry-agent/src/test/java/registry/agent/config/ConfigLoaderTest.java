@@ -90,28 +90,6 @@ class ConfigLoaderTest {
                         warning -> assertThat(warning).startsWith("snapshot_agent is ignored with -dev"));
     }
 
-    @ParameterizedTest
-    @CsvSource({"db, true", "serf, true", "node-id, false", "agent.pid, false"})
-    void devModeIgnoresJoinAddressesOnlyWithDataDirectoryOfRealAgent(String file, boolean isReal, @TempDir Path dataDir)
-            throws Exception {
-        Files.createFile(dataDir.resolve(file));
-        sources.file("site.hcl", "retryJoin = [\"10.0.0.1\"]\ndata_dir = \"%s\"".formatted(dataDir));
-        assertThat(sources.config().gossip().retryJoin()).containsExactly("10.0.0.1");
-
-        assertThat(sources.dev().config().gossip().joinsOthers()).isEqualTo(!isReal);
-        assertThat(sources.warnings().stream().anyMatch(warning -> warning.startsWith("retry_join is ignored")))
-                .isEqualTo(isReal);
-    }
-
-    /** A loop of symbolic links stands in for a missing permission, which would not stop root. */
-    @Test
-    void devModeIgnoresJoinAddressesIfParentOfDataDirectoryCannotBeSearched(@TempDir Path directory) throws Exception {
-        Path parent = Files.createSymbolicLink(directory.resolve("loop"), Path.of("loop"));
-        sources.file("site.hcl", "retry_join = [\"10.0.0.1\"]\ndata_dir = \"%s/data\"".formatted(parent));
-
-        assertThat(sources.dev().config().gossip().joinsOthers()).isFalse();
-    }
-
     @Test
     void mergesDirectoryFilesInByteOrderThenFlags() throws ConfigException {
         sources.write("d/10.json", "{\"node_name\": \"ten\", \"log_level\": \"warn\", \"datacenter\": \"a\"}")
