@@ -214,9 +214,7 @@ record AuthoritativeAnswers(
         var response = new ResponseBuilder();
         int type = lookup.type();
         int answerLimit = lookup.sizeLimit().maxAnswers();
-        if (type != Type.SRV && config.dns().responseSize().addressLimit() > 0) {
-            answerLimit = Math.min(answerLimit, config.dns().responseSize().addressLimit());
-        }
+        int addressLimit = type == Type.SRV ? 0 : config.dns().responseSize().addressLimit();
         int maxAnswers = Math.min(answerLimit, lookup.sizeLimit().maxFittingAnswers(type));
         // To detect duplicates, store a key for each record instead of the record itself.
         // Record.hashCode() is slow, because it encodes the record on every call.
@@ -239,6 +237,10 @@ record AuthoritativeAnswers(
                     : instance.target().record(lookup.name(), type, ttl);
             if (record == null || !seen.add(duplicateKey(type, instance))) {
                 continue;
+            }
+            if (addressLimit > 0 && response.groups.size() == addressLimit) {
+                // The answer is not truncated, because a retry over TCP would get no more records.
+                break;
             }
             if (response.groups.size() == maxAnswers) {
                 response.exceedsAnswerLimit = maxAnswers == answerLimit;

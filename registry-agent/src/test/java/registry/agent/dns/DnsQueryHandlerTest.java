@@ -488,6 +488,20 @@ class DnsQueryHandlerTest {
                 .matches("ns\\.consul\\. hostmaster\\.consul\\. \\d+ 1 2 3 4");
     }
 
+    @ParameterizedTest
+    @CsvSource({"2, false", "3, false", "4, true"})
+    void recordLimitSetsNoTcFlag(int limit, boolean exceedsUdpLimit) throws IOException {
+        registerInstances(5);
+        DnsQueryHandler handler =
+                handler("{\"dns_config\": {\"enable_truncate\": true, \"a_record_limit\": %d}}".formatted(limit));
+        Message query = query("many.service.consul.", Type.A);
+
+        assertThat(udp(handler, query).getHeader().getFlag(Flags.TC)).isEqualTo(exceedsUdpLimit);
+        var overTcp = new Message(handler.answer(query.toWire(), true, PUBLIC_CLIENT));
+        assertThat(overTcp.getHeader().getFlag(Flags.TC)).isFalse();
+        assertThat(overTcp.getSection(Section.ANSWER)).hasSize(limit);
+    }
+
     @Test
     void setsTcFlagWithEnableTruncate() throws IOException {
         registerInstances(5);
