@@ -19,8 +19,12 @@ record AclBinder(Settings settings, Settings acl, Consumer<String> warnings) {
     private static final List<String> DOWN_POLICIES = List.of("extend-cache", "async-cache", "allow", "deny");
 
     Acl bind() {
-        boolean enabled = acl.getBoolean("enabled")
-                || !settings.getString("acl_datacenter").isEmpty();
+        boolean hasAclDatacenter = !settings.getString("acl_datacenter").isEmpty();
+        boolean enabled = acl.getBoolean("enabled", hasAclDatacenter);
+        if (hasAclDatacenter && !enabled) {
+            warnings.accept("ACLs are disabled, because acl.enabled = false overrides acl_datacenter: "
+                    + "set acl.enabled to true, or remove acl_datacenter");
+        }
         String defaultPolicy = text("default_policy", "acl_default_policy");
         DefaultPolicy policy = DefaultPolicy.of(defaultPolicy).orElse(null);
         if (policy == null) {
@@ -28,7 +32,7 @@ record AclBinder(Settings settings, Settings acl, Consumer<String> warnings) {
                     "invalid ACL default policy \"%s\", expected allow, deny or warn".formatted(defaultPolicy));
         }
         boolean keyListPolicy =
-                acl.getBoolean("enable_key_list_policy") || settings.getBoolean("acl_enable_key_list_policy");
+                acl.getBoolean("enable_key_list_policy", settings.getBoolean("acl_enable_key_list_policy"));
         Settings tokenSettings = acl.section("tokens");
         String management = tokenSettings.getString("initial_management", settings.getString("acl_master_token"));
         String keyRequiringAcls = policy != DefaultPolicy.ALLOW

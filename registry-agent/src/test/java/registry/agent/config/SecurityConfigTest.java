@@ -189,6 +189,20 @@ class SecurityConfigTest {
                 .contains("HTTP on 10.0.0.7 accepts any client");
     }
 
+    @Test
+    void explicitFalseOverridesLegacyAclKeys() {
+        sources.file("a.hcl", "acl_datacenter = \"dc1\" acl_enable_key_list_policy = true");
+        assertThat(sources.config().acl().server().enabled()).isTrue();
+        assertThat(sources.warnings()).isEmpty();
+
+        sources.file("b.hcl", "acl { enable_key_list_policy = false }");
+        assertThat(sources.config().acl().server()).isEqualTo(AclConfig.enabledWith(DefaultPolicy.ALLOW));
+
+        sources.file("c.hcl", "acl { enabled = false }");
+        assertThat(sources.config().acl().server().enabled()).isFalse();
+        assertThat(sources.warnings()).singleElement().asString().contains("overrides acl_datacenter");
+    }
+
     @ParameterizedTest
     @ValueSource(
             strings = {
