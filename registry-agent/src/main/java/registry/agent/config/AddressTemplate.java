@@ -182,9 +182,10 @@ record AddressTemplate(String key, HostDefaults host) {
                 .toList();
     }
 
-    private List<HostAddress> ofInterface(String name) {
+    private List<HostAddress> ofInterface(String namePattern) {
         return host.addresses().stream()
-                .filter(candidate -> candidate.interfaceName().equals(name) && isForwardable(candidate))
+                .filter(matching(namePattern, HostAddress::interfaceName))
+                .filter(AddressTemplate::isForwardable)
                 .sorted(order("type,size"))
                 .toList();
     }

@@ -37,6 +37,8 @@ class AddressTemplateTest {
                 "{{ GetPublicIP }} = 203.0.114.9",
                 "{{ GetInterfaceIP \"eth1\" }} = 192.168.7.3",
                 "{{ GetInterfaceIP `eth1` }} = 192.168.7.3",
+                "{{ GetInterfaceIP `^(ens|eth)` }} = 10.1.2.3",
+                "{{ GetInterfaceIPs `eth[12]` }} = 192.168.7.3 203.0.114.9 2a00::9",
                 "{{ GetInterfaceIPs \"eth0\" }} = 10.1.2.3 fd00::5",
                 "{{ GetAllInterfaces | include \"network\" \"192.168.0.0/16\" | attr \"address\" }} = 192.168.7.3",
                 "{{ GetPrivateInterfaces | include \"network\" \"10.0.0.0/8|192.168.0.0/16\" | join \"address\" \" \" }} = 10.1.2.3 192.168.7.3",
