@@ -60,10 +60,13 @@ class AliasChecksTest {
     }
 
     @Test
-    void remoteAliasIgnoresThresholds() {
+    void remoteAliasIgnoresThresholdsAndInterval() {
         setRemote("passing", "");
         register(
-                "web", remoteAlias(json -> json.put("SuccessBeforePassing", 100).put("FailuresBeforeCritical", 100)));
+                "web",
+                remoteAlias(json -> json.put("SuccessBeforePassing", 100)
+                        .put("FailuresBeforeCritical", 100)
+                        .put("Interval", "1h")));
         await(() -> assertThat(alias().status()).isEqualTo("passing"));
 
         setRemote("critical", "");
