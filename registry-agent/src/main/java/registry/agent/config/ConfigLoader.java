@@ -361,7 +361,7 @@ public final class ConfigLoader {
         lists.removeIf(value -> !value.isArray());
         ObjectNode values = sources.flags().deepCopy();
         values.removeIf(JsonNode::isArray);
-        add(new Source("command line", null, lists));
+        add(new Source("command line", null, /* isHcl= */ false, lists));
         // A report omits the warning about skipped files, because Consul skips the same ones.
         var reader = new SourceReader(sources.format(), isReporting ? _ -> {} : warnings::add);
         for (String path : sources.paths()) {
@@ -374,10 +374,10 @@ public final class ConfigLoader {
                 }
             }
         }
-        add(new Source("command line", null, values));
+        add(new Source("command line", null, /* isHcl= */ false, values));
         for (String fragment : sources.fragments()) {
             byte[] text = fragment.getBytes(StandardCharsets.UTF_8);
-            add(new Source("-hcl", null, SourceReader.parseHcl("-hcl", text)));
+            add(new Source("-hcl", null, /* isHcl= */ true, SourceReader.parseHcl("-hcl", text)));
         }
     }
 
@@ -387,7 +387,7 @@ public final class ConfigLoader {
         errors.addAll(invalidWatches.values());
         healthWatchErrors.addAll(invalidWatches.values());
         var findings = new ArrayList<KeyUsage>();
-        ObjectNode tree = SourceValidator.check(source.name(), source.tree(), SettingsTable.CONFIG, findings::add);
+        ObjectNode tree = SourceValidator.check(source, findings::add);
         var ineffective = new ArrayList<KeyUsage>();
         for (KeyUsage finding : findings) {
             classify(finding, ineffective);

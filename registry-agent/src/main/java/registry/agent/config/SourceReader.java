@@ -31,7 +31,7 @@ final class SourceReader {
     private final Consumer<String> warnings;
 
     /** The content of one source. {@code file} is null for command-line flags, including {@code -hcl}. */
-    record Source(String name, @Nullable Path file, JsonNode tree) {}
+    record Source(String name, @Nullable Path file, boolean isHcl, JsonNode tree) {}
 
     SourceReader(String format, Consumer<String> warnings) {
         throwIf(
@@ -84,7 +84,7 @@ final class SourceReader {
     Source read(String name) {
         byte[] text = bytes(name);
         boolean hcl = format.isEmpty() ? name.endsWith(".hcl") : format.equals("hcl");
-        return new Source(name, Path.of(name), hcl ? parseHcl(name, text) : parse(name, text));
+        return new Source(name, Path.of(name), hcl, hcl ? parseHcl(name, text) : parse(name, text));
     }
 
     static byte[] bytes(String name) {

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
+import registry.agent.config.SourceReader.Source;
 import registry.agent.config.ValueType.Scalar;
 import registry.agent.config.ValueType.Section;
 import registry.agent.config.ValueType.SectionMap;
@@ -32,6 +33,7 @@ final class SourceValidator {
     private static final Pattern KEY = Pattern.compile("[\\p{L}_ .$#@/-]*(\\d[\\p{L}_ .-]*){0,3}");
 
     private final String source;
+    private final boolean isHcl;
     private final Consumer<KeyUsage> usages;
     private final List<String> unknown = new ArrayList<>();
 
@@ -44,8 +46,9 @@ final class SourceValidator {
      */
     record KeyUsage(String source, String path, Setting setting, boolean isActive) {}
 
-    private SourceValidator(String source, Consumer<KeyUsage> usages) {
+    private SourceValidator(String source, boolean isHcl, Consumer<KeyUsage> usages) {
         this.source = source;
+        this.isHcl = isHcl;
         this.usages = usages;
     }
 
@@ -55,18 +58,20 @@ final class SourceValidator {
      * @throws ConfigException if a value is invalid or a key is unknown. The message describes the first invalid value
      *     or, if there is none, lists all unknown keys in Consul's format.
      */
-    static ObjectNode check(String source, JsonNode raw, Section section, Consumer<KeyUsage> usages) {
-        var tree = new SourceValidator(source, usages);
+    static ObjectNode check(Source source, Consumer<KeyUsage> usages) {
+        var tree = new SourceValidator(source.name(), source.isHcl(), usages);
+        JsonNode raw = source.tree();
         if (!raw.isObject() && !raw.isNull()) {
             throw tree.parseError("", "%s, expected an object".formatted(typeOf(raw)));
         }
-        return tree.root("", raw, section);
+        return tree.root("", raw, SettingsTable.CONFIG);
     }
 
     /** Validates the entry of {@code watches} at {@code path}, as {@link #check} does for a source. */
     static ObjectNode checkWatch(String source, String path, ObjectNode raw) {
         Setting watches = Objects.requireNonNull(SettingsTable.CONFIG.keys().get("watches"));
-        return new SourceValidator(source, _ -> {}).root(path, raw, ((Sections) watches.type()).of());
+        return new SourceValidator(source, /* isHcl= */ false, _ -> {})
+                .root(path, raw, ((Sections) watches.type()).of());
     }
 
     private ObjectNode root(String path, JsonNode raw, Section section) {
@@ -141,10 +146,6 @@ final class SourceValidator {
         };
     }
 
-    private boolean isHcl() {
-        return source.endsWith("hcl");
-    }
-
     /**
      * Returns the element of a single-element list, or any other value unchanged. This allows such a list to be used in
      * place of a single value.
@@ -158,7 +159,7 @@ final class SourceValidator {
             return raw;
         }
         boolean several = raw.isArray() && (path.endsWith("service") || path.endsWith("check"));
-        if (several && isHcl() && path.indexOf('.') < 0) {
+        if (several && isHcl && path.indexOf('.') < 0) {
             // This is Consul's message for repeated blocks.
             throw parseError("", "1 error(s) decoding:\n\n* '%s' expected a map, got 'slice'".formatted(path));
         }
@@ -169,7 +170,7 @@ final class SourceValidator {
     private ArrayNode sections(String path, JsonNode raw, Section of) {
         ArrayNode checked = JsonNodeFactory.instance.arrayNode();
         // A single HCL block is accepted as a list with one element.
-        JsonNode members = raw.isObject() && isHcl()
+        JsonNode members = raw.isObject() && isHcl
                 ? JsonNodeFactory.instance.arrayNode().add(raw)
                 : list(path, raw, "a list of objects");
         for (JsonNode entry : members) {

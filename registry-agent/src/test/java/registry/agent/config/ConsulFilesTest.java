@@ -57,7 +57,7 @@ class ConsulFilesTest {
             }
             JsonNode tree = Json.tree(json.getBytes(StandardCharsets.UTF_8));
             try {
-                SourceValidator.check("f.json", tree, SettingsTable.CONFIG, _ -> {});
+                SourceValidator.check(new SourceReader.Source("f.json", null, /* isHcl= */ false, tree), _ -> {});
             } catch (ConfigException e) {
                 errors.add(e.getMessage());
             }

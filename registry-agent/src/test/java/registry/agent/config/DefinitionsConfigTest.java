@@ -128,6 +128,21 @@ class DefinitionsConfigTest {
     }
 
     @Test
+    void formatFlagAllowsSingleHclBlockInListWhateverTheFileName() {
+        sources.format("hcl").file("consul.conf", """
+                        services { name = "web" checks { ttl = "1m" } }
+                        checks { name = "disk" ttl = "1m" }
+                        watches { type = "nodes" args = ["true"] }
+                        """);
+
+        AgentConfig.Definitions definitions = sources.config().definitions();
+
+        assertThat(definitions.services().getFirst().checks()).hasSize(1);
+        assertThat(definitions.checks()).hasSize(1);
+        assertThat(definitions.watches()).hasSize(1);
+    }
+
+    @Test
     void ignoresServiceMeshWatchesWithWarning() throws ConfigException {
         sources.file("w.json", """
                 {"watches": [{"type": "connect_roots", "args": ["x"]}, {"type": "nodes", "args": ["x"]}]}
