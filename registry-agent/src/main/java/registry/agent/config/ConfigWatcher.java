@@ -5,7 +5,6 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -62,7 +61,10 @@ public final class ConfigWatcher implements AutoCloseable {
         return INTERVAL;
     }
 
-    /** Returns the modification time, size and inode of each file, by path. */
+    /**
+     * Returns the times, size and inode of each file, by path. The ctime reveals a {@code chmod} or {@code chown} that
+     * has made a file readable.
+     */
     private Map<String, String> state() {
         var state = new TreeMap<String, String>();
         for (String text : paths) {
@@ -90,9 +92,9 @@ public final class ConfigWatcher implements AutoCloseable {
 
     private static void add(Map<String, String> state, Path path) {
         try {
-            var file = Files.readAttributes(path, BasicFileAttributes.class);
-            if (!file.isDirectory()) {
-                state.put(path.toString(), file.lastModifiedTime() + " " + file.size() + " " + file.fileKey());
+            if (!Files.isDirectory(path)) {
+                Map<String, Object> file = Files.readAttributes(path, "unix:ctime,lastModifiedTime,size,fileKey");
+                state.put(path.toString(), file.toString());
             }
         } catch (IOException e) {
             state.put(path.toString(), e.toString());

@@ -1,11 +1,13 @@
 package registry.agent.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
@@ -54,6 +56,21 @@ class ConfigWatcherTest {
         Files.writeString(file, "{ }");
         assertOneChangeReported();
         Files.delete(file);
+        assertOneChangeReported();
+    }
+
+    @Test
+    void detectsRepairedPermissions() throws Exception {
+        watcher.start();
+        Path file = directory.resolve("web.json");
+        Object createdAt = Files.getAttribute(file, "unix:ctime");
+
+        // The file system's clock is coarse.
+        await().until(() -> {
+            Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r-----"));
+            return !Files.getAttribute(file, "unix:ctime").equals(createdAt);
+        });
+
         assertOneChangeReported();
     }
 
