@@ -22,8 +22,8 @@ import registry.common.cli.SpellingSuggestions;
 
 /**
  * Validates one source against the known keys. Each source is validated before the merge, so that errors can name the
- * source. The resulting tree uses the canonical key names of {@code settings.txt}, omits settings whose value is null,
- * and has only values of the correct types.
+ * source. The resulting tree uses the canonical key names of {@code settings.txt}, omits unset values, and has only
+ * values of the correct types.
  */
 final class SourceValidator {
     /**
@@ -101,7 +101,7 @@ final class SourceValidator {
                         .orElse("");
                 String key = KEY.matcher(entry.getKey()).matches() ? entry.getKey() : "(redacted)";
                 unknown.add(join(path, key) + hint);
-            } else if (!entry.getValue().isNull()) {
+            } else if (!isUnset(setting, entry.getValue())) {
                 String location = join(path, setting.name());
                 JsonNode value = value(location, entry.getValue(), setting.type());
                 checked.set(setting.name(), value);
@@ -111,6 +111,12 @@ final class SourceValidator {
             }
         }
         return checked;
+    }
+
+    /** Returns whether a value selects the default. As in Consul, an empty string does so in a watch. */
+    private static boolean isUnset(Setting setting, JsonNode value) {
+        boolean isString = setting.type() == Scalar.TEXT || setting.type() == Scalar.DURATION;
+        return value.isNull() || (isString && setting.path().startsWith("watches.") && "".equals(value.textValue()));
     }
 
     static boolean isActive(Setting setting, JsonNode value) {

@@ -142,6 +142,26 @@ class DefinitionsConfigTest {
         assertThat(definitions.watches()).hasSize(1);
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    type="checks" args=["x"] %s | service=""
+                    type="checks" args=["x"] %s | state="" service="" filter="" datacenter="" token=""
+                    type="checks" args=["x"] state="critical" %s | service=""
+                    type="checks" args=["x"] service="web" %s | state=""
+                    type="nodes" args=["x"] %s | handler="" handler_type=""
+                    type="health" args=["x"] %s | risk_delay=""
+                    type="nodes" handler_type="http" http_handler_config { path="http://a" %s } | method="" timeout=""
+                    type="health" handler_type="http" http_handler_config { path="http://a" %s } | timeout=""
+                    """)
+    void emptyWatchParameterIsSameAsAbsentOne(String watch, String emptyParameters) {
+        sources.file("a.hcl", "watches { %s }".formatted(watch.formatted("")))
+                .file("b.hcl", "watches { %s }".formatted(watch.formatted(emptyParameters)));
+
+        List<WatchDefinition> watches = sources.config().definitions().watches();
+
+        assertThat(watches).hasSize(2).containsOnly(watches.getFirst());
+    }
+
     @Test
     void ignoresServiceMeshWatchesWithWarning() throws ConfigException {
         sources.file("w.json", """
