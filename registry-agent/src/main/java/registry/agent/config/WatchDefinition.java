@@ -4,6 +4,7 @@ import static registry.agent.config.DefinitionValidator.firstViolation;
 import static registry.agent.config.DefinitionValidator.rule;
 import static registry.agent.config.DefinitionValidator.skipRule;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.List;
@@ -67,15 +68,21 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                 rule(
                         type.equals("checks") && parameters.has("service") && parameters.has("state"),
                         "Cannot specify service and state"),
+                rule(!hasValidTags(), "Expecting tag to be a string or []string"),
                 rule(!invalid.isEmpty(), "Invalid parameters: [" + String.join(" ", invalid) + "]"),
                 rule(
                         riskDelay().isEmpty(),
                         "risk_delay must be a duration of zero or more, such as \"5m\", but is "
                                 + parameters.path("risk_delay")),
-                rule(parameters.has("args") && parameters.has("handler"), "Only one watch handler allowed"),
+                rule(handlerCount() > 1, "Only one watch handler allowed"),
                 rule(!isHttp && !handler.equals("script"), "Handler type '" + handler + "' not recognized"),
                 rule(isHttp && url.isEmpty(), "Requires 'path' to be set: " + URL_REQUIRED),
                 skipRule(isHttp && !url.matches("https?://[^/?#\\s]+([/?#].*)?"), URL_REQUIRED));
+    }
+
+    private boolean hasValidTags() {
+        JsonNode tag = parameters.path("tag");
+        return tag.isArray() ? tag.valueStream().allMatch(JsonNode::isTextual) : tag.isTextual() || tag.isMissingNode();
     }
 
     /** Returns how long a risk must last before a health watch reports it, or empty if the value is invalid. */
@@ -90,8 +97,12 @@ public record WatchDefinition(String type, ObjectNode parameters) {
 
     /** Returns whether the watch has a script or HTTP handler. */
     public boolean hasHandler() {
-        return !parameters.path("args").isEmpty()
-                || !parameters.path("handler").asText("").isEmpty()
-                || parameters.path("handler_type").asText("").equals("http");
+        return handlerCount() > 0;
+    }
+
+    private int handlerCount() {
+        return (parameters.path("args").isEmpty() ? 0 : 1)
+                + (parameters.has("handler") ? 1 : 0)
+                + (parameters.path("handler_type").asText().equals("http") ? 1 : 0);
     }
 }

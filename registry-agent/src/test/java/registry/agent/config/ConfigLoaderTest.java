@@ -317,6 +317,8 @@ class ConfigLoaderTest {
                 "{\"ports\": 1} | failed to parse f.json: ports: a number, expected an object",
                 "{\"node_meta\": {\"a\": 1}} | failed to parse f.json: node_meta.a: a number, expected a string",
                 "[] | failed to parse f.json: a list, expected an object",
+                "{\"watches\": [{\"type\": \"nodes\", \"args\": [\"x\"], \"handler_type\": \"http\", \"http_handler_config\": {\"path\": \"http://a\"}}]} | failed to parse f.json: watches[0]: Only one watch handler allowed",
+                "{\"watches\": [{\"type\": \"service\", \"service\": \"a\", \"args\": [\"x\"], \"tag\": 2}]} | failed to parse f.json: watches[0]: Expecting tag to be a string or []string",
                 "{\"watches\": [{\"type\": \"nope\"}]} | failed to parse f.json: watches[0]: Unsupported watch type: nope",
                 "{\"watches\": [{\"type\": \"nodes\"}]} | failed to parse f.json: watches[0]: the watch has no handler; set args to run a command, or set handler_type to \"http\" and configure http_handler_config",
                 "{\"watches\": [{\"type\": \"nodes\", \"args\": [\"x\"], \"prefix\": \"a\"}]} | failed to parse f.json: watches[0]: Invalid parameters: [prefix]"
