@@ -77,7 +77,7 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                 rule(handlerCount() > 1, "Only one watch handler allowed"),
                 rule(!isHttp && !handler.equals("script"), "Handler type '" + handler + "' not recognized"),
                 rule(isHttp && url.isEmpty(), "Requires 'path' to be set: " + URL_REQUIRED),
-                skipRule(isHttp && !url.matches("https?://[^/?#\\s]+([/?#].*)?"), URL_REQUIRED));
+                skipRule(isHttp && !url.matches("(?i)https?://[^/?#\\s]+([/?#].*)?"), URL_REQUIRED));
     }
 
     private boolean hasValidTags() {

@@ -163,6 +163,15 @@ class DefinitionsConfigTest {
     }
 
     @Test
+    void schemeOfWatchHandlerIsCaseInsensitive() {
+        sources.file("a.hcl", """
+                watches { type = "nodes" handler_type = "http" http_handler_config { path = "HTTPS://a/" } }
+                """);
+
+        assertThat(sources.config().definitions().watches()).hasSize(1);
+    }
+
+    @Test
     void ignoresServiceMeshWatchesWithWarning() throws ConfigException {
         sources.file("w.json", """
                 {"watches": [{"type": "connect_roots", "args": ["x"]}, {"type": "nodes", "args": ["x"]}]}
