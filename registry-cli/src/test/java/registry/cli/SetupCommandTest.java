@@ -291,6 +291,7 @@ class SetupCommandTest {
                     -server -encrypt=- | | the key is empty
                     -server -encrypt=c2hvcnQ= | | key size must be 16, 24 or 32 bytes
                     -server -encrypt=@missing | | open missing: no such file or directory
+                    -server -config-dir= | | Invalid -config-dir: the path is empty
                     -server -bind=eth0 | | "eth0" is not an IP address
                     -server -datacenter=a"b | | received: "a"b"
                     -server -force | {"data_dir": "/opt/consul"} | other.json already configures an agent: it sets data_dir.

@@ -51,7 +51,7 @@ record DnsBinder(Settings settings, Settings dns, HostDefaults hostDefaults, Con
     }
 
     private boolean randomRecursors() {
-        String strategy = dns.getString("recursor_strategy");
+        String strategy = dns.getString("recursor_strategy", "sequential");
         throwIf(
                 !strategy.equals("sequential") && !strategy.equals("random"),
                 "dns_config.recursor_strategy: \"%s\", expected \"sequential\" or \"random\"",

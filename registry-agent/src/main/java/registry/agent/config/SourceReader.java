@@ -47,7 +47,8 @@ final class SourceReader {
      */
     List<String> files(String path) {
         Path file = Settings.path("config", path);
-        if (!Files.exists(file)) {
+        // The JDK takes an empty path for the working directory.
+        if (path.isEmpty() || !Files.exists(file)) {
             throw openFailed(path, new NoSuchFileException(path));
         }
         List<String> files = Files.isDirectory(file)

@@ -91,6 +91,19 @@ class ConfigLoaderTest {
     }
 
     @Test
+    void emptyPathDoesNotLoadWorkingDirectory() {
+        assertThat(ConfigLoader.validate(List.of(""), "").errors())
+                .containsExactly("config: Open failed on . open : no such file or directory");
+    }
+
+    @Test
+    void emptyRecursorStrategyIsSequential() {
+        sources.file("a.hcl", "dns_config { recursor_strategy = \"\" }");
+
+        assertThat(sources.config().dns().recursion().randomOrder()).isFalse();
+    }
+
+    @Test
     void mergesDirectoryFilesInByteOrderThenFlags() throws ConfigException {
         sources.write("d/10.json", "{\"node_name\": \"ten\", \"log_level\": \"warn\", \"datacenter\": \"a\"}")
                 .write("d/9.json", "{\"node_name\": \"nine\", \"datacenter\": \"b\"}")

@@ -36,7 +36,11 @@ public final class SetupCommand {
                     "This command takes no arguments. Separate the addresses in -join with commas.");
         }
         NodeOptions options = NodeOptions.of(flags);
-        var file = new ConfigFile(Path.of(flags.get("config-dir", DEFAULT_DIRECTORY)));
+        String directory = flags.get("config-dir", DEFAULT_DIRECTORY);
+        if (directory.isEmpty()) {
+            throw new CommandException("Invalid -config-dir: the path is empty, expected a directory.");
+        }
+        var file = new ConfigFile(Path.of(directory));
         String key = key(flags, terminal, options, file);
         String bindAddress = bindAddress(flags);
         String hcl = options.toHcl(bindAddress, key);
