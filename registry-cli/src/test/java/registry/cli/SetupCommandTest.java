@@ -335,6 +335,24 @@ class SetupCommandTest {
         assertThat(load(root).config().node().dataDir()).hasToString("/srv/registry");
     }
 
+    @ParameterizedTest
+    @CsvSource({"10-site.hcl, true", "00-early.hcl, false"})
+    void reportsSettingsThatAgentWillUse(String otherFile, boolean overrides) throws IOException {
+        Files.writeString(root.resolve(otherFile), """
+                bind_addr = "10.0.0.2" datacenter = "east" acl { enabled = false }
+                """);
+
+        Result result = setup(root, "", List.of("-server", "-acl", "-bind=10.0.0.1"));
+
+        String address = overrides ? "10.0.0.2" : "10.0.0.1";
+        assertThat(load(root).config().addresses().advertise()).isEqualTo(address);
+        assertThat(result.out())
+                .contains("a server at " + address)
+                .contains((overrides ? "-client -acl=false -datacenter=east" : "-client -acl") + " -join=" + address);
+        assertThat(result.err().contains("overrides bind_addr, datacenter, acl.enabled"))
+                .isEqualTo(overrides);
+    }
+
     @Test
     void agentWithoutSettingsFailsWithOneLineThatNamesSetup() throws IOException {
         Files.writeString(root.resolve("web.json"), WEB);

@@ -67,6 +67,10 @@ public final class ConfigLoader {
     private boolean isReporting;
 
     private boolean hasUnreadableFile;
+
+    /** The HCL that stands in for the content of a file, by path. */
+    private Map<String, String> drafts = Map.of();
+
     private final List<String> supportedKeys = new ArrayList<>();
     private final Set<String> ignoredKeys = new TreeSet<>();
 
@@ -105,6 +109,17 @@ public final class ConfigLoader {
 
     static LoadedConfig load(ConfigSources sources, HostDefaults hostDefaults) {
         return new ConfigLoader(sources, hostDefaults).load();
+    }
+
+    /**
+     * Loads files as if the one at {@code draftPath} contained the HCL in {@code draft}.
+     *
+     * @throws ConfigException for the first error
+     */
+    public static LoadedConfig loadWithDraft(List<String> paths, String draftPath, String draft) {
+        var loader = new ConfigLoader(ConfigSources.files(paths, ""), HostDefaults.local());
+        loader.drafts = Map.of(draftPath, draft);
+        return loader.load();
     }
 
     /**
@@ -365,6 +380,11 @@ public final class ConfigLoader {
         // A report omits the warning about skipped files, because Consul skips the same ones.
         var reader = new SourceReader(sources.format(), isReporting ? _ -> {} : warnings::add);
         for (String path : sources.paths()) {
+            String draft = drafts.get(path);
+            if (draft != null) {
+                addHcl(path, draft);
+                continue;
+            }
             for (String file : reader.files(path)) {
                 try {
                     add(reader.read(file));
@@ -375,10 +395,12 @@ public final class ConfigLoader {
             }
         }
         add(new Source("command line", null, /* isHcl= */ false, values));
-        for (String fragment : sources.fragments()) {
-            byte[] text = fragment.getBytes(StandardCharsets.UTF_8);
-            add(new Source("-hcl", null, /* isHcl= */ true, SourceReader.parseHcl("-hcl", text)));
-        }
+        sources.fragments().forEach(fragment -> addHcl("-hcl", fragment));
+    }
+
+    private void addHcl(String name, String hcl) {
+        byte[] text = hcl.getBytes(StandardCharsets.UTF_8);
+        add(new Source(name, null, /* isHcl= */ true, SourceReader.parseHcl(name, text)));
     }
 
     private void add(Source source) {

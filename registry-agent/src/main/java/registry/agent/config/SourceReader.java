@@ -30,7 +30,7 @@ final class SourceReader {
     private final String format;
     private final Consumer<String> warnings;
 
-    /** The content of one source. {@code file} is null for command-line flags, including {@code -hcl}. */
+    /** The content of one source. {@code file} is null unless the content was read from a file. */
     record Source(String name, @Nullable Path file, boolean isHcl, JsonNode tree) {}
 
     SourceReader(String format, Consumer<String> warnings) {

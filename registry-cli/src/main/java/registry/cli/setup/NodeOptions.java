@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.TextNode;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
+import registry.agent.config.AgentConfig;
 import registry.cli.terminal.CommandException;
 import registry.common.cli.Flags;
 
@@ -60,6 +61,15 @@ record NodeOptions(boolean isServer, List<String> servers, String datacenter, bo
      */
     boolean canBootstrap() {
         return isServer && servers.size() != 1;
+    }
+
+    /** Returns the options that take effect in a configuration that includes the operator's other files. */
+    NodeOptions overriddenBy(AgentConfig config) {
+        return new NodeOptions(
+                config.node().server(),
+                servers,
+                config.node().datacenter(),
+                config.acl().server().enabled());
     }
 
     /** Returns the options of another node of this cluster, given this server's address. */

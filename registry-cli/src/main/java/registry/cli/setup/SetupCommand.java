@@ -1,6 +1,5 @@
 package registry.cli.setup;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -10,7 +9,6 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import registry.agent.config.ConfigException;
 import registry.agent.config.ConfigLoader;
-import registry.agent.config.ConfigSources;
 import registry.agent.config.LoadedConfig;
 import registry.cli.client.AgentConnection;
 import registry.cli.cluster.KeyringCommands;
@@ -28,6 +26,10 @@ public final class SetupCommand {
     /** The keys that mark a file as an agent's main configuration, such as that of Consul. */
     private static final List<String> MAIN_KEYS = List.of("data_dir", "encrypt", "server");
 
+    /** The keys that the flags set. */
+    private static final List<String> FLAG_KEYS =
+            List.of("server", "bind_addr", "datacenter", "encrypt", "acl.enabled");
+
     private SetupCommand() {}
 
     public static void run(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
@@ -44,16 +46,25 @@ public final class SetupCommand {
         String key = key(flags, terminal, options, file);
         String bindAddress = bindAddress(flags);
         String hcl = options.toHcl(bindAddress, key);
-        LoadedConfig loaded = load(file.siblings(), hcl);
+        boolean isUnchanged = file.hasSettings(hcl);
+        LoadedConfig loaded;
+        try {
+            if (!isUnchanged) {
+                rejectExistingConfiguration(file, flags.isOn("force"));
+            }
+            loaded = load(file, hcl);
+        } catch (ConfigException e) {
+            throw invalid(String.valueOf(e.getMessage()));
+        }
         if (!loaded.errors().isEmpty()) {
             throw invalid(String.join("\n", loaded.errors()));
         }
+        NodeOptions effective = options.overriddenBy(loaded.config());
         String address = loaded.config().addresses().advertise();
-        String role = (options.isServer() ? "a server at " : "a client agent at ") + address;
-        if (file.hasSettings(hcl)) {
+        String role = (effective.isServer() ? "a server at " : "a client agent at ") + address;
+        if (isUnchanged) {
             terminal.println("%s is unchanged. It configures %s.".formatted(file.path(), role));
         } else {
-            rejectExistingConfiguration(file, flags.isOn("force"));
             boolean isReplacement = file.exists();
             boolean isShared = file.write(hcl);
             terminal.println("Wrote %s. It configures %s.%s"
@@ -63,12 +74,18 @@ public final class SetupCommand {
             }
         }
         loaded.warnings().forEach(warning -> terminal.printError("Warning: " + warning));
+        List<String> overridden = overriddenKeys(file, loaded);
+        if (!overridden.isEmpty()) {
+            terminal.printError("Warning: another file in %s overrides %s."
+                    .formatted(file.directory(), String.join(", ", overridden)));
+        }
         printStep(terminal, "Start the agent:", startCommand(file));
         // A key that was passed in is never printed, so that it stays out of automation logs.
-        if (options.isServer() && !flags.isGiven("encrypt")) {
-            printJoinSteps(terminal, options, address, key, flags.isGiven("bind"));
+        if (effective.isServer() && !flags.isGiven("encrypt")) {
+            String effectiveKey = loaded.settings().path("encrypt").asText();
+            printJoinSteps(terminal, effective, address, effectiveKey, flags.isGiven("bind"));
         }
-        if (options.hasAcls() && options.canBootstrap() && !flags.isGiven("encrypt")) {
+        if (effective.hasAcls() && effective.canBootstrap() && !flags.isGiven("encrypt")) {
             printStep(
                     terminal,
                     "When all servers are running, create the management token and store it securely:",
@@ -116,13 +133,25 @@ public final class SetupCommand {
         return found.getFirst();
     }
 
-    private static LoadedConfig load(List<String> otherFiles, String hcl) {
-        try {
-            return ConfigLoader.load(
-                    new ConfigSources(false, otherFiles, "", List.of(hcl), JsonNodeFactory.instance.objectNode()));
-        } catch (ConfigException e) {
-            throw invalid(String.valueOf(e.getMessage()));
-        }
+    private static List<String> overriddenKeys(ConfigFile file, LoadedConfig loaded) {
+        ObjectNode written = ConfigLoader.settingsIn(file.path().toString());
+        return FLAG_KEYS.stream()
+                .filter(key -> {
+                    String pointer = "/" + key.replace('.', '/');
+                    // With -acl=false, the file has no acl.enabled.
+                    String value = written.at(pointer).asText("false");
+                    return !value.equals(loaded.settings().at(pointer).asText("false"));
+                })
+                .toList();
+    }
+
+    /** Loads the directory in the agent's order, as it will be after the file is written. */
+    private static LoadedConfig load(ConfigFile file, String hcl) throws IOException {
+        String path = file.path().toString();
+        List<String> paths = Stream.concat(file.siblings().stream(), Stream.of(path))
+                .sorted()
+                .toList();
+        return ConfigLoader.loadWithDraft(paths, path, hcl);
     }
 
     private static CommandException invalid(String reason) {
