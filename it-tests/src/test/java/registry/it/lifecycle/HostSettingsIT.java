@@ -52,7 +52,6 @@ final class HostSettingsIT {
         }
     }
 
-    /** The expected addresses are those that Consul 1.7.3 chooses. */
     @Test
     void templatesPreferPrimaryAddressFirstInterfaceAndBestDefaultRoute() {
         try (Sandbox sandbox = openSandbox()) {
@@ -64,10 +63,11 @@ final class HostSettingsIT {
                     ip addr add 10.1.0.50/24 dev lan0
                     ip addr add 10.1.0.100/24 dev lan0
                     ip addr add 10.1.0.2/24 dev lan0 label lan0:vip
+                    ip addr add 10.1.0.3/24 dev lan0 label lan0vip
                     ip addr add 10.2.0.50/24 dev lan1
                     ip route add 0.0.0.0/1 dev eth0
-                    ip route add default dev lan0 metric 200
-                    ip route add default dev lan1 metric 100
+                    ip route add default via 10.1.0.1 metric 200
+                    ip route add default via 10.2.0.1 metric 100
                     """);
             assertThat(network.exit()).as(network.all()).isZero();
 

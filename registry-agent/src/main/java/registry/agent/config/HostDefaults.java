@@ -31,12 +31,19 @@ record HostDefaults(String hostName, List<HostAddress> addresses) {
                     .sorted(Comparator.comparingInt(NetworkInterface::getIndex))
                     .toList();
             for (NetworkInterface each : interfaces) {
+                boolean isUp;
+                try {
+                    isUp = each.isUp();
+                } catch (SocketException e) {
+                    // The interface has just been removed, or the JDK has mistaken an address label for one.
+                    continue;
+                }
                 for (InterfaceAddress address : each.getInterfaceAddresses().reversed()) {
                     found.add(new HostAddress(
                             each.getName(),
                             address.getAddress(),
                             address.getNetworkPrefixLength(),
-                            each.isUp(),
+                            isUp,
                             each.getName().equals(defaultInterface)));
                 }
             }
