@@ -1,6 +1,7 @@
 package registry.agent.dns;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -9,6 +10,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 import org.xbill.DNS.DClass;
 import org.xbill.DNS.Flags;
 import org.xbill.DNS.Message;
@@ -25,6 +27,7 @@ import registry.agent.metrics.Metrics;
 import registry.agent.metrics.Series;
 import registry.agent.rpc.AgentCache;
 import registry.api.ApiException;
+import registry.common.limit.LogRateLimiter;
 import registry.rpc.ServerClient;
 
 /**
@@ -44,6 +47,7 @@ final class DnsQueryHandler {
     private final List<AuthoritativeAnswers> zones;
     private final Series domainQueries;
     private final Series ptrQueries;
+    private final LogRateLimiter warningLimiter = new LogRateLimiter(Duration.ofMinutes(1));
 
     /**
      * Creates a handler.
@@ -126,8 +130,11 @@ final class DnsQueryHandler {
         }
     }
 
-    private static ResponseBuilder catalogFailure(Record question, ApiException e) {
-        log.debug("failed to read catalog for DNS query: name={} error=\"{}\"", question.getName(), e.text());
+    private ResponseBuilder catalogFailure(Record question, ApiException e) {
+        boolean warns = !Thread.currentThread().isInterrupted()
+                && warningLimiter.allows(e.kind().name());
+        log.atLevel(warns ? Level.WARN : Level.DEBUG)
+                .log("failed to read catalog for DNS query: name={} error=\"{}\"", question.getName(), e.text());
         return new ResponseBuilder(Rcode.SERVFAIL, false);
     }
 

@@ -22,12 +22,14 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 import org.xbill.DNS.Message;
 import org.xbill.DNS.Name;
 import org.xbill.DNS.OPTRecord;
 import org.xbill.DNS.Rcode;
 import org.xbill.DNS.Record;
 import registry.common.limit.ConnectionLimiter;
+import registry.common.limit.LogRateLimiter;
 import registry.common.os.FileDescriptorLimit;
 
 /** The client that forwards queries for names outside the Consul domain to the configured upstream DNS servers. */
@@ -49,6 +51,7 @@ final class Recursors {
     private final List<InetSocketAddress> addresses;
     private final boolean randomOrder;
     private final Duration timeout;
+    private final LogRateLimiter warningLimiter = new LogRateLimiter(Duration.ofMinutes(1));
     private final Map<Question, CompletableFuture<@Nullable DnsPacket>> pending = new ConcurrentHashMap<>();
     private final ConnectionLimiter<CompletableFuture<@Nullable DnsPacket>> limit =
             new ConnectionLimiter<>(MAX_PENDING_QUERIES, Integer.MAX_VALUE, waiting -> waiting.complete(null));
@@ -163,7 +166,9 @@ final class Recursors {
                     address,
                     Rcode.string(rcode));
         } catch (IOException | RuntimeException e) {
-            log.debug("failed to query recursor: address={} error=\"{}\"", address, e.toString());
+            boolean warns = !cancellation.isDone() && warningLimiter.allows(address.toString());
+            log.atLevel(warns ? Level.WARN : Level.DEBUG)
+                    .log("failed to query recursor: address={} error=\"{}\"", address, e.toString());
         }
         return null;
     }

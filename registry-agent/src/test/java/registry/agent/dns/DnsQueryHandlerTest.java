@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeSet;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -37,6 +38,7 @@ import registry.agent.config.AgentConfig.Telemetry;
 import registry.agent.config.ConfigException;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
+import registry.agent.log.AgentLog;
 import registry.agent.metrics.Metrics;
 import registry.agent.rpc.AgentCache;
 import registry.agent.rpc.DatacenterFailoverClient;
@@ -744,7 +746,15 @@ class DnsQueryHandlerTest {
     @Test
     void returnsServfailWhenServersAreUnavailable() throws IOException {
         catalog.down();
-        assertThat(udp("web.service.consul.", Type.A).getRcode()).isEqualTo(Rcode.SERVFAIL);
+        DnsQueryHandler handler = handler("{}");
+        List<String> lines = new CopyOnWriteArrayList<>();
+        try (var _ = AgentLog.tap("warn", false, lines::add)) {
+            for (int i = 0; i < 2; i++) {
+                Message answer = udp(handler, query("logged.service.consul.", Type.A));
+                assertThat(answer.getRcode()).isEqualTo(Rcode.SERVFAIL);
+            }
+        }
+        assertThat(String.join("", lines)).containsOnlyOnce("name=logged.service.consul.");
     }
 
     @Test

@@ -21,6 +21,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -44,6 +45,7 @@ import org.xbill.DNS.Section;
 import org.xbill.DNS.SimpleResolver;
 import org.xbill.DNS.Type;
 import registry.agent.CapturedLog;
+import registry.agent.log.AgentLog;
 import registry.agent.rpc.AgentCache;
 import registry.api.ApiException;
 import registry.common.task.Clock;
@@ -552,7 +554,14 @@ class DnsServerTest {
                 ", \"recursors\": [\"127.0.0.1:%d\"], \"dns_config\": {\"recursor_timeout\": \"300ms\"}"
                         .formatted(unusedPort),
                 catalog());
-        assertThat(query(port, false, "example.com.", Type.A).getRcode()).isEqualTo(Rcode.SERVFAIL);
+        List<String> lines = new CopyOnWriteArrayList<>();
+        try (var _ = AgentLog.tap("warn", false, lines::add)) {
+            for (int i = 0; i < 2; i++) {
+                assertThat(query(port, false, "example.com.", Type.A).getRcode())
+                        .isEqualTo(Rcode.SERVFAIL);
+            }
+        }
+        assertThat(String.join("", lines)).containsOnlyOnce("recursor: address=/127.0.0.1:" + unusedPort);
         assertThat(answers(query(port, false, "web.service.consul.", Type.A))).hasSize(1);
     }
 
