@@ -62,7 +62,8 @@ record AgentSource(RegistryClient agent, WatchPlan plan, String datacenter) impl
     /** Returns an empty array if the resource does not exist or the token may not read it. */
     private JsonNode getOrEmpty(String path, UrlQuery query) throws IOException, InterruptedException {
         var response = agent.get(path + query.encoded(), REQUEST_TIMEOUT);
-        return response.status() / 100 == 4 ? Json.mapper().createArrayNode() : plan.result(response);
+        boolean isAbsent = response.status() / 100 == 4 && response.status() != 429;
+        return isAbsent ? Json.mapper().createArrayNode() : plan.result(response);
     }
 
     private UrlQuery query() {
