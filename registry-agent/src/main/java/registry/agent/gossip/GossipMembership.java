@@ -574,7 +574,14 @@ public final class GossipMembership implements Membership {
         check.run();
         finished.completeOnTimeout(null, JOIN_TIMEOUT_MILLIS, MILLISECONDS).join();
         listeners.remove(check);
-        return joinTargets.requireSameDatacenter(reachable);
+        try {
+            return joinTargets.requireSameDatacenter(reachable);
+        } catch (ApiException e) {
+            addresses.forEach(seeds::remove);
+            seeds.tryWrite();
+            seedFinder.wake();
+            throw e;
+        }
     }
 
     @Override

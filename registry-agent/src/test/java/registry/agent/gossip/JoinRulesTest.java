@@ -58,6 +58,25 @@ class JoinRulesTest {
                     .hasMessageContaining("Member 'n1' part of wrong datacenter 'dc1'");
             assertThat(production.members()).hasSize(1);
             assertThat(test.members()).hasSize(1);
+            assertThat(test.joinAddresses()).as("the configured address").containsExactly("127.0.0.1:" + port);
+        }
+    }
+
+    @Test
+    void onlySuccessfulJoinIsRemembered() throws Exception {
+        int local = freePort();
+        int foreign = freePort();
+        Path memory = directory.resolve("members.json");
+        try (var n1 = start(node("n1", freePort()).withMemberFile(memory));
+                var _ = start(node("n2", local));
+                var _ = start(config(node("n3", foreign), "dc2", LOOPBACK))) {
+            n1.join(List.of("127.0.0.1:" + local));
+            assertThatThrownBy(() -> n1.join(List.of("127.0.0.1:" + foreign))).hasMessageContaining("wrong datacenter");
+
+            assertThat(n1.joinAddresses()).containsExactly("127.0.0.1:" + local);
+            assertThat(Json.read(Files.readAllBytes(memory), RetryJoin.MemberFile.class)
+                            .joined())
+                    .containsExactly("127.0.0.1:" + local);
         }
     }
 

@@ -167,6 +167,13 @@ public final class RetryJoin {
         names.add(name);
     }
 
+    /** Removes the address of a failed {@code join} request, unless it is also configured. */
+    public synchronized void remove(String name) {
+        if (!configured.contains(name)) {
+            names.remove(name);
+        }
+    }
+
     /**
      * Returns whether any remembered member or join address could refer to another node. A join address that is this
      * node's own IP address and port is ignored. A host name always counts, because it may resolve to more addresses
