@@ -29,7 +29,7 @@ record MetricsPage(Path repository) {
 
             The tables show each name as it appears in the JSON and statsd formats, but they omit the prefix `consul.`. You can change this prefix with [`telemetry.metrics_prefix`](agent-configuration.md#telemetrymetrics_prefix).
             The Prometheus format replaces dots and hyphens with underscores: `raft.commitTime` becomes `consul_raft_commitTime`.
-            The names of gauges also contain the host name unless [`telemetry.disable_hostname`](agent-configuration.md#telemetrydisable_hostname) is set.
+            If Prometheus or another destination is configured, the names of gauges also contain the host name, unless [`telemetry.disable_hostname`](agent-configuration.md#telemetrydisable_hostname) is set.
 
             In the Prometheus format, a summary has the quantiles 0.5, 0.9 and 0.99 of the last 10 seconds, and the totals `_sum` and `_count`.
             A summary appears after its first measurement. It disappears when it has not been updated for

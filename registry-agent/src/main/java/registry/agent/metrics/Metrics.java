@@ -166,9 +166,11 @@ public final class Metrics {
     private Series series(boolean quantiles) {
         // Keep the individual values only if they are needed. Prometheus needs them for quantiles,
         // and statsd receives a sample of them.
-        return new Series(
-                clock,
-                quantiles && (isPrometheusEnabled() || telemetry.targets().any()));
+        return new Series(clock, quantiles && hasDestination());
+    }
+
+    private boolean hasDestination() {
+        return isPrometheusEnabled() || telemetry.targets().any();
     }
 
     private Name name(String name, String... labels) {
@@ -263,7 +265,7 @@ public final class Metrics {
 
     private List<Gauge> gauges() {
         var list = new ArrayList<Gauge>();
-        String host = telemetry.host();
+        String host = hasDestination() ? telemetry.host() : "";
         Gauges.Sink sink = (name, value, labels) -> {
             String full = prefixed(host.isEmpty() ? name : host + "." + name);
             list.add(new Gauge(full, value, name(name, labels).labelMap()));

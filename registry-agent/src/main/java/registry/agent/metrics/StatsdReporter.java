@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig.MetricsTargets;
@@ -37,6 +38,7 @@ public final class StatsdReporter implements AutoCloseable {
     private final Metrics metrics;
     private final MetricsTargets to;
     private final String host;
+    private final String prefix;
     private final Loop loop = new Loop("metrics-sender", Clock.PLATFORM, _ -> report());
     private boolean failing;
 
@@ -45,6 +47,7 @@ public final class StatsdReporter implements AutoCloseable {
         this.metrics = metrics;
         this.to = telemetry.targets();
         this.host = telemetry.host();
+        this.prefix = telemetry.prefix().isEmpty() ? "" : telemetry.prefix() + ".";
         Clock.PLATFORM.after(untilEndOfInterval(), loop::start);
     }
 
@@ -65,24 +68,46 @@ public final class StatsdReporter implements AutoCloseable {
         return untilEndOfInterval();
     }
 
+    /** Sends the metrics to every destination, and then throws the last failure, if any. */
     void send() throws IOException, InterruptedException {
         List<Metrics.Value> values = metrics.values();
         List<String> lines = values.stream().map(StatsdReporter::line).toList();
-        if (to.statsd() != null) {
-            sendPackets(to.statsd(), lines);
-        }
-        if (to.dogstatsd() != null) {
-            sendPackets(to.dogstatsd(), values.stream().map(this::taggedLine).toList());
-        }
-        HostPort statsite = to.statsite();
-        if (statsite != null) {
-            try (Socket socket = TcpDialer.connect(statsite.host(), statsite.port(), STATSITE_TIMEOUT)) {
-                socket.getOutputStream().write(String.join("", lines).getBytes(UTF_8));
+        List<Sink> sinks = List.of(
+                () -> sendPackets(to.statsd(), lines),
+                () -> sendPackets(
+                        to.dogstatsd(), values.stream().map(this::taggedLine).toList()),
+                () -> sendStream(to.statsite(), lines));
+        IOException failure = null;
+        for (Sink sink : sinks) {
+            try {
+                sink.send();
+            } catch (IOException e) {
+                failure = e;
             }
+        }
+        if (failure != null) {
+            throw failure;
         }
     }
 
-    private static void sendPackets(HostPort target, List<String> lines) throws IOException {
+    private interface Sink {
+        void send() throws IOException, InterruptedException;
+    }
+
+    private static void sendStream(@Nullable HostPort target, List<String> lines)
+            throws IOException, InterruptedException {
+        if (target == null) {
+            return;
+        }
+        try (Socket socket = TcpDialer.connect(target.host(), target.port(), STATSITE_TIMEOUT)) {
+            socket.getOutputStream().write(String.join("", lines).getBytes(UTF_8));
+        }
+    }
+
+    private static void sendPackets(@Nullable HostPort target, List<String> lines) throws IOException {
+        if (target == null) {
+            return;
+        }
         // Resolve the name each time, because its address may have changed.
         InetAddress address = IpAddresses.resolveTarget(target.host()).getFirst();
         try (var socket = new DatagramSocket()) {
@@ -116,7 +141,8 @@ public final class StatsdReporter implements AutoCloseable {
         var tags = new ArrayList<>(to.tags());
         value.labels().forEach((name, text) -> tags.add(name + ":" + text));
         String name = value.name();
-        String line = line(host.isEmpty() ? name : name.replace("." + host + ".", "."), value);
+        boolean hasHost = value.type().equals("g") && !host.isEmpty();
+        String line = line(hasHost ? prefix + name.substring(prefix.length() + host.length() + 1) : name, value);
         return tags.isEmpty() ? line : line.strip() + "|#" + String.join(",", tags) + "\n";
     }
 

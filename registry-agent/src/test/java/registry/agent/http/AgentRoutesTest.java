@@ -14,6 +14,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.NullSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.config.AgentConfig;
@@ -127,8 +128,7 @@ class AgentRoutesTest {
         assertThat(self.get("Coord").isNull()).isTrue();
         assertThat(get("/v1/agent/members?filter=Tags.role==consul")).hasSize(1);
         assertThat(get("/v1/agent/members?filter=Status!=1")).isEmpty();
-        assertThat(get("/v1/agent/metrics").at("/Gauges/0/Name").textValue())
-                .matches("consul\\..+\\.runtime\\.alloc_bytes");
+        assertThat(get("/v1/agent/metrics").at("/Gauges/0/Name").textValue()).isEqualTo("consul.runtime.alloc_bytes");
         assertThat(get("/v1/agent/version").get("HumanVersion").textValue()).isNotEmpty();
         assertThat(put("/v1/agent/reload").status()).isEqualTo(200);
         assertThat(put("/v1/agent/leave").status()).isEqualTo(200);
@@ -165,6 +165,20 @@ class AgentRoutesTest {
                         "consul_api_http_count{method=\"GET\",path=\"v1_agent_self\"} 1\n",
                         "consul_http_GET_v1_kv___count 2\n",
                         "# TYPE consul_runtime_alloc_bytes gauge\n");
+    }
+
+    /** Status 415 means that the request selects the Prometheus format, which is disabled here. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "application/openmetrics-text;version=1.0.0 | 415",
+                "application/vnd.google.protobuf;q=0.6, Application/OpenMetrics-Text;version=1.0.0;q=0.5 | 415",
+                "application/json, */* | 200"
+            })
+    void selectsMetricsFormatByAnyAcceptedType(String accept, int status) throws IOException {
+        assertThat(api.send("GET", "/v1/agent/metrics", "Accept: " + accept).status())
+                .isEqualTo(status);
     }
 
     @Test

@@ -125,6 +125,22 @@ class MetricsTest {
         }
     }
 
+    @Test
+    void failingSinkDoesNotStopTheOthers() throws Exception {
+        try (var dogstatsd = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
+            var unusable = new HostPort("127.0.0.1", 0);
+            var targets =
+                    new MetricsTargets(unusable, null, new HostPort("127.0.0.1", dogstatsd.getLocalPort()), List.of());
+            var telemetry = new Telemetry(Duration.ZERO, "host-1", "", true, targets);
+
+            try (var sender = new StatsdReporter(metrics(telemetry), telemetry)) {
+                assertThatThrownBy(sender::send).isInstanceOf(IOException.class);
+            }
+
+            assertThat(received(dogstatsd)).startsWith("runtime.alloc_bytes:");
+        }
+    }
+
     private static String received(DatagramSocket socket) throws IOException {
         var packet = new DatagramPacket(new byte[65_535], 65_535);
         socket.setSoTimeout(WAIT_MILLIS);
@@ -180,9 +196,11 @@ class MetricsTest {
     }
 
     @Test
-    void prefixesGaugesWithHostnameUnlessDisabled() {
-        assertThat(metrics(plain()).report().gauges().getFirst().name()).isEqualTo("consul.host-1.runtime.alloc_bytes");
-        var without = new Telemetry(Duration.ZERO, "", "my", true, MetricsTargets.NONE);
+    void prefixesExportedGaugesWithHostnameUnlessDisabled() {
+        assertThat(metrics(plain()).report().gauges().getFirst().name()).isEqualTo("consul.runtime.alloc_bytes");
+        var scraped = new Telemetry(Duration.ofMinutes(1), "host-1", "consul", true, MetricsTargets.NONE);
+        assertThat(metrics(scraped).report().gauges().getFirst().name()).isEqualTo("consul.host-1.runtime.alloc_bytes");
+        var without = new Telemetry(Duration.ofMinutes(1), "", "my", true, MetricsTargets.NONE);
         assertThat(metrics(without).report().gauges().getFirst().name()).isEqualTo("my.runtime.alloc_bytes");
     }
 

@@ -20,9 +20,8 @@ record AgentMetricsRoutes(Metrics metrics) {
     }
 
     private ApiResponse metrics(ApiRequest request) {
-        String accept = request.header("Accept");
         if (request.query().first("format").equals("prometheus")
-                || (accept != null && accept.startsWith("application/openmetrics-text"))) {
+                || ApiResponse.isAccepted(request.header("Accept"), "application/openmetrics-text")) {
             return metrics.isPrometheusEnabled()
                     ? ApiResponse.json(metrics.prometheus().getBytes(UTF_8)).withContentType(PROMETHEUS)
                     : ApiResponse.text(415, "Prometheus is not enabled since its retention time is not positive");
