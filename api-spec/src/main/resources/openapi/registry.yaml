@@ -3187,7 +3187,7 @@ paths:
         if no binding rule grants any permissions. The body is limited to 32 KiB.
         At most 256 tokens per JWT and 20,000 tokens per auth method can exist at a time.
 
-        Required ACL: none.
+        Required ACL: none. The request's token is ignored.
       requestBody:
         required: true
         content:

@@ -487,12 +487,12 @@ class PermissionsTest {
     }
 
     @Test
-    void onlyBootstrapIgnoresToken() {
+    void onlyBootstrapAndLoginIgnoreToken() {
         try (var test = filledServer()) {
             assertThat(test.server.handlers().routes())
                     .filteredOn(route -> route.has(RouteFlag.ANONYMOUS))
                     .extracting(route -> route.name())
-                    .containsExactly("PUT /v1/acl/bootstrap");
+                    .containsExactlyInAnyOrder("PUT /v1/acl/bootstrap", "POST /v1/acl/login");
         }
     }
 

@@ -93,7 +93,7 @@ final class Dispatcher {
         // Log the route's path. The request's path can be very long and can contain a token.
         Route route = routed.route();
         ApiResponse response;
-        try {
+        try (var _ = route.is(RouteFlag.WAITS) ? request.retainToken() : null) {
             authorize(routed);
             response = call.dispatch(request);
             if (response == null) {
@@ -153,7 +153,7 @@ final class Dispatcher {
 
     /** Resolves the token and checks permissions before a large body is read. */
     void authorizeEarly(Routed routed) {
-        if (routed.request().aclCache() != null) {
+        if (routed.request().aclCache() != null && !routed.route().is(RouteFlag.ANONYMOUS)) {
             tokens.load(routed.request().token());
         }
         authorize(routed);
@@ -167,10 +167,7 @@ final class Dispatcher {
         ApiRequest request = routed.request();
         Route route = routed.route();
         boolean isRemote = isForRemoteDatacenter(request);
-        if (request.aclCache() != null
-                && route.permission().isLocal()
-                && !(route.is(RouteFlag.FORWARDED) && isRemote)) {
-            tokens.load(request.token());
+        if (!(route.is(RouteFlag.FORWARDED) && isRemote)) {
             route.permission().check(request, config.node().name());
         }
         if (route.is(RouteFlag.DATACENTER) && isRemote) {

@@ -3,11 +3,14 @@ package registry.agent.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -72,6 +75,31 @@ class AclCacheTest {
 
         clock.advance(Duration.ofMillis(1));
         assertThat(cache.allows("short", READ_AGENT, () -> {})).isFalse();
+    }
+
+    @Test
+    void evictsIdleTokenOnlyAfterItsLastRequestHasEnded() throws IOException {
+        byte[] token = Json.write(new ResolvedToken("a", List.of(), DefaultPolicy.ALLOW, ""));
+        var refreshes = new Semaphore(1);
+        var refreshThread = new AtomicReference<Thread>();
+        cache = newCache("{\"acl\": {\"enabled\": true}}", _ -> {
+            refreshThread.set(Thread.currentThread());
+            refreshes.acquire();
+            return ApiResponse.json(token).withIndex(1);
+        });
+        cache.load("secret");
+        Closeable first = cache.retain("secret");
+        Closeable second = cache.retain("secret");
+        await().until(refreshes::hasQueuedThreads);
+
+        first.close();
+        clock.advance(Duration.ofHours(1));
+        refreshes.release();
+        await().until(() -> refreshes.availablePermits() == 0 && refreshes.hasQueuedThreads());
+
+        second.close();
+        refreshes.release();
+        await().until(() -> !refreshThread.get().isAlive());
     }
 
     private AclCache newCache(String json, ServerClient servers) throws IOException {

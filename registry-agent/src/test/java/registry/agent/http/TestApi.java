@@ -54,12 +54,16 @@ final class TestApi implements AutoCloseable {
      *     {@link #servers}
      */
     TestApi(AgentConfig config, ServerClient serverClient) throws IOException {
+        this(config, serverClient, Clock.SYSTEM);
+    }
+
+    TestApi(AgentConfig config, ServerClient serverClient, Clock aclClock) throws IOException {
         ServerClient servers = serverClient == null ? this.servers : serverClient;
         this.config = config;
         dataDir = Files.createTempDirectory("http-test-");
         store = NodeStore.open(dataDir);
         tokens = new AgentTokens(dataDir, config.acl().tokens());
-        acls = new AclCache(servers, tokens, config, Clock.SYSTEM);
+        acls = new AclCache(servers, tokens, config, aclClock);
         local = new LocalState(
                 config,
                 config.catalogNode("11111111-2222-3333-4444-555555555501"),

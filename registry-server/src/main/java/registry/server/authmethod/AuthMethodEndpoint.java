@@ -48,7 +48,8 @@ final class AuthMethodEndpoint {
             change("PUT", "/v1/acl/binding-rule", AuthMethodEndpoint::putRule),
             change("PUT", "/v1/acl/binding-rule/", AuthMethodEndpoint::putRule),
             change("DELETE", "/v1/acl/binding-rule/", AuthMethodEndpoint::deleteRule),
-            write("POST", "/v1/acl/login", (endpoint, state, _, request) -> endpoint.logins.login(state, request)),
+            write("POST", "/v1/acl/login", (endpoint, state, _, request) -> endpoint.logins.login(state, request))
+                    .with(RouteFlag.ANONYMOUS),
             write("POST", "/v1/acl/logout", (endpoint, state, _, request) -> endpoint.logins.logout(state, request)));
 
     /** A function that returns the body of the response to a query. */

@@ -108,6 +108,13 @@ final class LoginTest {
     }
 
     @Test
+    void loginIgnoresTheTokenOfItsRequest() {
+        var body = Map.of("AuthMethod", "nomad", "BearerToken", TRUSTED.sign(claims()));
+        assertThat(canWriteService(test.as("deleted").write("POST /v1/acl/login", "", body), "web"))
+                .isTrue();
+    }
+
+    @Test
     void logoutDeletesOnlyLoginTokens() {
         assertFails("not created by a login", () -> logout(ROOT));
         assertFails("ACL not found", () -> logout(""));

@@ -38,9 +38,10 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens, LocalStat
     }
 
     private ApiResponse set(ApiRequest request) throws InterruptedException {
-        // This query only checks that ACLs are enabled. If they are disabled, it throws an
-        // exception that rejects the request.
-        query(AclEndpoint.GRANT, request);
+        if (request.aclCache() == null) {
+            // This query fails unless the servers have enabled ACLs, which this agent may not have noticed yet.
+            query(AclEndpoint.GRANT, request);
+        }
         AgentTokenType type = AgentTokenType.of(request.rest()).orElse(null);
         if (type == null) {
             return ApiResponse.text(404, "Token \"%s\" is unknown".formatted(request.rest()));

@@ -33,7 +33,8 @@ record MonitorRoutes(AgentControl control, String node) {
         boolean json = request.query().has("logjson");
         UnboundedBody log = out -> {
             var lines = new LogStreamBuffer(json);
-            try (Closeable _ = control.tapLog(level.isEmpty() ? "info" : level, json, lines::add)) {
+            try (Closeable _ = request.retainToken();
+                    Closeable _ = control.tapLog(level.isEmpty() ? "info" : level, json, lines::add)) {
                 // Flush the headers immediately, so that the client knows that the subscription is active.
                 out.flush();
                 while (true) {

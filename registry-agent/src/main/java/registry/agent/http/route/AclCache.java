@@ -2,6 +2,7 @@ package registry.agent.http.route;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.io.Closeable;
 import java.security.MessageDigest;
 import java.time.Duration;
 import java.time.Instant;
@@ -27,7 +28,6 @@ import registry.agent.token.AgentTokens;
 import registry.api.ApiException;
 import registry.api.ErrorTexts;
 import registry.api.json.Json;
-import registry.api.json.Strings;
 import registry.common.acl.AccessLevel;
 import registry.common.acl.Authorizer;
 import registry.common.acl.CompiledPolicy;
@@ -40,7 +40,6 @@ import registry.common.task.Clock;
 import registry.common.task.QueryCursor;
 import registry.rpc.ApiResponse;
 import registry.rpc.Credential;
-import registry.rpc.RequestLimits;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.acl.AclEndpoint;
@@ -58,10 +57,7 @@ public final class AclCache implements AutoCloseable {
      */
     private static final Duration REFRESH_WAIT_TIME = Duration.ofSeconds(30);
 
-    /**
-     * The time after which an unused token is evicted. This is longer than the default maximum duration of a blocking
-     * query, so that a token stays cached while such a query waits.
-     */
+    /** The time after which an unused token is evicted, unless it is {@linkplain #retain retained}. */
     private static final long IDLE_TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(15);
 
     /**
@@ -96,6 +92,9 @@ public final class AclCache implements AutoCloseable {
 
     private volatile boolean enabled;
     private final Map<String, CachedToken> tokens = new ConcurrentHashMap<>();
+
+    /** The number of open requests that retain each secret. */
+    private final Map<String, Integer> retained = new ConcurrentHashMap<>();
 
     /**
      * Creates an empty cache.
@@ -185,13 +184,9 @@ public final class AclCache implements AutoCloseable {
     /**
      * Returns the token secret to use for a request. This is the secret sent with the request or, if there is none, the
      * agent's default token, which may be empty.
-     *
-     * <p>An oversized secret is truncated instead of rejected. Some proxies add large bearer tokens, and those must not
-     * cause errors while ACLs are disabled.
      */
     public String secret(QueryString query, UnaryOperator<@Nullable String> headers) {
         return RequestTokenParser.parse(query, headers)
-                .map(secret -> Strings.truncate(secret, RequestLimits.MAX_TOKEN_LENGTH))
                 .or(() -> agentTokens.secret(AgentTokenType.DEFAULT))
                 .orElse("");
     }
@@ -224,6 +219,15 @@ public final class AclCache implements AutoCloseable {
             Thread.currentThread().interrupt();
             throw ApiException.noLeader();
         }
+    }
+
+    /**
+     * Keeps a token from becoming idle until the result is closed. A request that waits needs its token again
+     * afterward, when the servers may be unreachable.
+     */
+    public Closeable retain(String secret) {
+        retained.merge(secret, 1, Integer::sum);
+        return () -> retained.computeIfPresent(secret, (_, count) -> count == 1 ? null : count - 1);
     }
 
     /**
@@ -377,7 +381,7 @@ public final class AclCache implements AutoCloseable {
         private void refreshLoop() {
             QueryCursor cursor = newCursor();
             try {
-                while (clock.nanos() - lastUsedNanos < IDLE_TIMEOUT_NANOS) {
+                while (clock.nanos() - lastUsedNanos < IDLE_TIMEOUT_NANOS || retained.containsKey(secret)) {
                     try {
                         cursor.onResponse(refresh(cursor.index()));
                         firstResolution.complete(true);

@@ -1,5 +1,6 @@
 package registry.agent.http.route;
 
+import java.io.Closeable;
 import java.io.InputStream;
 import java.net.InetAddress;
 import java.util.Optional;
@@ -138,13 +139,23 @@ public record ApiRequest(
     }
 
     /**
-     * Returns the token's current permissions, for routes with {@link RequiredPermission#HANDLER}.
+     * Returns the token's current permissions, for routes with {@link RequiredPermission#HANDLER}. Blocks if the token
+     * is not cached, which can also happen after a wait because the cache has a size limit.
      *
      * @throws ApiException FORBIDDEN if the token was deleted or has expired; NO_LEADER if the servers are unreachable
      *     and the down policy is {@code deny}
      */
     public Authorizer authorizer() {
-        return aclCache == null ? Authorizer.ALLOW_ALL : aclCache.authorizer(token);
+        if (aclCache == null) {
+            return Authorizer.ALLOW_ALL;
+        }
+        aclCache.load(token);
+        return aclCache.authorizer(token);
+    }
+
+    /** See {@link AclCache#retain}. */
+    public Closeable retainToken() {
+        return aclCache == null ? () -> {} : aclCache.retain(token);
     }
 
     /** Returns false if every request is allowed, because the cluster has no ACLs. */

@@ -50,8 +50,8 @@ public final class RequiredPermission {
     }
 
     /**
-     * Verifies that the request's token has this permission. The token must already be loaded. Does nothing for
-     * {@code NONE} and {@code SERVERS}. For {@code HANDLER}, only verifies that the token is valid.
+     * Verifies that the request's token has this permission, which may block. Does nothing for {@code NONE} and
+     * {@code SERVERS}. For {@code HANDLER}, only verifies that the token is valid.
      *
      * @param node the name of this agent's node
      * @throws registry.api.ApiException FORBIDDEN if the token is invalid or lacks the permission
