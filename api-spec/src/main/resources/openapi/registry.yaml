@@ -2186,7 +2186,7 @@ paths:
         - $ref: '#/components/parameters/pretty'
         - name: stale
           in: query
-          description: Allows a response even if there is no leader. For the local datacenter, the agent that receives the request returns the voters that it knows.
+          description: Returns the voters that the agent knows, even if there is no leader. Has no effect for another datacenter.
           schema: {type: string}
       responses:
         '200':

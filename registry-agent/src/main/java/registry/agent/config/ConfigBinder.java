@@ -394,7 +394,8 @@ record ConfigBinder(
 
     private AgentConfig.HttpConfig http(List<String> addresses) {
         Settings http = settings.section("http_config");
-        var headers = new TreeMap<>(settings.getStringMap("http_api_response_headers"));
+        var headers = new TreeMap<String, String>(String.CASE_INSENSITIVE_ORDER);
+        headers.putAll(settings.getStringMap("http_api_response_headers"));
         headers.putAll(http.getStringMap("response_headers"));
         return new AgentConfig.HttpConfig(
                 addresses,

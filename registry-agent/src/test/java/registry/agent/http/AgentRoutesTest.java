@@ -21,6 +21,7 @@ import registry.agent.config.AgentConfig;
 import registry.agent.config.TestConfigs;
 import registry.agent.gossip.keyring.KeyringReport;
 import registry.api.json.Json;
+import registry.rpc.ApiResponse;
 
 /**
  * Tests the {@code /v1/agent} endpoints, and the stub implementations of {@code /v1/coordinate/datacenters} and
@@ -179,6 +180,21 @@ class AgentRoutesTest {
     void selectsMetricsFormatByAnyAcceptedType(String accept, int status) throws IOException {
         assertThat(api.send("GET", "/v1/agent/metrics", "Accept: " + accept).status())
                 .isEqualTo(status);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"max_stale=1s, DEFAULT", "max_stale=1m, STALE", "stale, STALE"})
+    void readOnlyTransactionObeysMaxStale(String query, String servedAs) throws IOException {
+        api.close();
+        api = new TestApi(
+                TestApi.config("{}"),
+                request -> ApiResponse.json(Json.write(request.consistency().name()))
+                        .with(new ApiResponse.QueryMeta(false, 1, true, 5_000)));
+        api.http.start();
+
+        assertThat(put("/v1/txn?" + query, "[{'KV': {'Verb': 'get', 'Key': 'a'}}]")
+                        .text())
+                .contains(servedAs);
     }
 
     @Test

@@ -146,6 +146,19 @@ class HttpAccessRulesTest {
         assertThat(isAccepted(host, REMOTE, BROWSER)).isFalse();
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"Access-Control-Allow-Origin", "access-control-allow-origin"})
+    void trustsConfiguredOriginRegardlessOfHeaderCase(String header) {
+        var configured = new HttpAccessRules(TestApi.config("""
+                {"http_api_response_headers": {"ACCESS-CONTROL-ALLOW-ORIGIN": "https://old.example"},
+                 "http_config": {"response_headers": {"%s": "https://app.example"}}}
+                """.formatted(header)));
+        assertThat(configured.isCrossSite(Map.of("Origin", "https://app.example")::get))
+                .isFalse();
+        assertThat(configured.isCrossSite(Map.of("Origin", "https://old.example")::get))
+                .isTrue();
+    }
+
     @Test
     void checksOriginOfRequestsForNameConsul() {
         var foreign = Map.of("Host", "consul:8500", "Origin", "http://rebound.example");

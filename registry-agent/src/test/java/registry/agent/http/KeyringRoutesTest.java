@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.AutoClose;
@@ -48,6 +49,17 @@ class KeyringRoutesTest {
         assertThat(response.status()).as(response.text()).isEqualTo(200);
         assertThat(response.body()).isEmpty();
         assertThat(api.members.keyringRequests).containsExactly(op + " " + KEY);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"local-only=true, 400", "local-only=x, 400", "local-only=false, 200", "dc=dc1, 200", "dc=dc2, 500"})
+    void changesKeysOnlyInTheRequestedScope(String query, int status) throws IOException {
+        api.members.keyringReport = new KeyringReport(1, new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
+        byte[] body = "{\"Key\": \"%s\"}".formatted(KEY).getBytes(UTF_8);
+        for (String method : List.of("POST", "PUT", "DELETE")) {
+            assertThat(api.send(method, PATH + "?" + query, body).status()).isEqualTo(status);
+        }
+        assertThat(api.members.keyringRequests).hasSize(status == 200 ? 3 : 0);
     }
 
     @ParameterizedTest

@@ -2,6 +2,7 @@ package registry.agent.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
 
 import java.io.IOException;
 import java.util.List;
@@ -13,6 +14,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.http.route.Route;
+import registry.rpc.Consistency;
 import registry.rpc.ServerRequest;
 
 /** Tests that no write changes local data if it selects another target. */
@@ -48,7 +50,7 @@ class RequestTargetTest {
                 "X-Consul-Partition: a"
             })
     void noClusterWriteReachesLocalServers(String target) throws IOException {
-        assertWritesAreNotApplied("/v1/(?!agent/|operator/keyring).*", target);
+        assertWritesAreNotApplied("/v1/(?!agent/).*", target);
     }
 
     @ParameterizedTest
@@ -88,6 +90,15 @@ class RequestTargetTest {
         assertThat(api.send("GET", "/v1/catalog/nodes?datacenter=dc2").status()).isEqualTo(500);
         assertThat(api.send("GET", "/v1/catalog/services?datacenter=dc1&ns=").status())
                 .isEqualTo(200);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"leader", "peers"})
+    void statusOfRemoteDatacenterNeedsNoLeaderOrToken(String path) throws IOException {
+        api.send("GET", "/v1/status/" + path + "?dc=dc2&token=local");
+        assertThat(api.servers.requests)
+                .extracting(ServerRequest::datacenter, ServerRequest::consistency, ServerRequest::token)
+                .containsExactly(tuple("dc2", Consistency.STALE, ""));
     }
 
     @Test

@@ -256,8 +256,15 @@ final class ForwardingHandler {
             response = serverClient.call(request.waiting(request.minIndex(), MIN_WAIT_TIME), FINAL_READ_TIMEOUT);
             Thread.currentThread().interrupt();
         }
-        return request.consistency() == Consistency.STALE && isTooOld(response, maxStale)
-                ? serverClient.call(request.with(Consistency.DEFAULT).waiting(0, Duration.ZERO))
+        return repeatIfTooOld(serverClient, request, response, maxStale);
+    }
+
+    /** Returns the response, or repeats a stale read on the leader if the response exceeds {@code max_stale}. */
+    static ApiResponse repeatIfTooOld(
+            ServerClient servers, ServerRequest request, ApiResponse response, Duration maxStale)
+            throws InterruptedException {
+        return !request.isWrite() && request.consistency() == Consistency.STALE && isTooOld(response, maxStale)
+                ? servers.call(request.with(Consistency.DEFAULT).waiting(0, Duration.ZERO))
                 : response;
     }
 

@@ -16,6 +16,8 @@ import registry.api.RaftConfiguration.RaftServer;
 import registry.common.acl.Resource;
 import registry.common.net.IpAddresses;
 import registry.rpc.ApiResponse;
+import registry.rpc.Consistency;
+import registry.rpc.Credential;
 import registry.rpc.RouteFlag;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
@@ -68,7 +70,8 @@ record OperatorRoutes(
             if (servers == serverClient) {
                 return ApiResponse.json(request, localView.apply(servers));
             }
-            var query = ServerRequest.of(route, request.credential());
+            // Like the local view, the response needs neither a valid token nor a leader.
+            var query = ServerRequest.of(route, Credential.NONE).with(Consistency.STALE);
             return ApiResponse.json(servers.call(query).body());
         };
     }

@@ -15,6 +15,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.RequestLimits;
 import registry.rpc.RouteFlag;
 import registry.rpc.RpcRoute;
+import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.txn.TxnEndpoint;
 
@@ -38,7 +39,9 @@ record TxnRoutes(ForwardingHandler forwarder, AgentConfig config) {
                 .with(options.consistency())
                 .withClient(request.clientNetwork())
                 .streamed(true);
-        return forwarder.servers(request).call(serverRequest);
+        ServerClient servers = forwarder.servers(request);
+        return ForwardingHandler.repeatIfTooOld(
+                servers, serverRequest, servers.call(serverRequest), options.maxStale());
     }
 
     private List<Txn.Op> ops(ApiRequest request) {

@@ -17,6 +17,7 @@ import registry.api.compat.GoBool;
 import registry.api.compat.RequestBodyDecoder;
 import registry.common.acl.Resource;
 import registry.rpc.ApiResponse;
+import registry.rpc.RouteFlag;
 
 /**
  * The {@code /v1/operator/keyring} endpoints for the gossip encryption keys, compatible with Consul 1.9.8. There is no
@@ -28,7 +29,7 @@ record KeyringRoutes(Membership membership, String datacenter) {
 
     void addTo(RouteTable.Builder table) {
         table.with(RequiredPermission.read(Resource.KEYRING)).add("GET", PATH, this::list);
-        RouteTable.Builder writes = table.with(RequiredPermission.write(Resource.KEYRING));
+        RouteTable.Builder writes = table.with(RequiredPermission.write(Resource.KEYRING), RouteFlag.DATACENTER);
         writes.add("POST", PATH, request -> change(request, KeyringOp.INSTALL));
         writes.add("PUT", PATH, request -> change(request, KeyringOp.USE));
         writes.add("DELETE", PATH, request -> change(request, KeyringOp.REMOVE));
@@ -50,6 +51,9 @@ record KeyringRoutes(Membership membership, String datacenter) {
 
     private ApiResponse change(ApiRequest request, KeyringOp op) {
         checkRelayFactor(request);
+        if (isLocalOnly(request)) {
+            throw ApiException.badRequest("Bad request: Invalid use of local-only: it can be used only to list keys");
+        }
         String key = RequestBodyDecoder.read(request.body(), body -> body.text("Key"));
         run(op, key, false);
         return ApiResponse.empty(200);
