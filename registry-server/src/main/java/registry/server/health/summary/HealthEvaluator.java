@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import registry.api.HaproxyReport.Backend;
 import registry.api.HaproxyReport.Difference;
 import registry.api.HealthCheck;
@@ -111,6 +112,25 @@ final class HealthEvaluator {
 
     Map<String, ServiceEvaluator.Service> services() {
         return services;
+    }
+
+    /**
+     * Returns the time of the latest known event that can have worsened a service's state, or the epoch if there is
+     * none.
+     */
+    Instant lastEvent(ServiceEvaluator.Service service) {
+        String name = service.health().name();
+        List<@Nullable Instant> times = new ArrayList<>();
+        times.add(history.lastChangeOfService(name));
+        for (CheckEvaluator.Failure failure : service.failures()) {
+            times.add(failure.check().since());
+            times.add(history.lastChangeOfNode(failure.check().node()));
+        }
+        for (LoadBalancers.Route route : balancers.routesTo(name)) {
+            times.add(route.balancer().since());
+            times.add(route.backend().failingSince());
+        }
+        return times.stream().filter(Objects::nonNull).max(Instant::compareTo).orElse(Instant.EPOCH);
     }
 
     boolean hasExpired(String service) {

@@ -35,6 +35,10 @@ final class HistoryIndex {
     private final Map<String, HealthChange> losses = new HashMap<>();
     private final Map<String, HealthChange> usables = new HashMap<>();
 
+    // The time of the latest change of an instance or check, by the lowercase name of its service or node.
+    private final Map<String, Instant> serviceChangeTimes = new HashMap<>();
+    private final Map<String, Instant> nodeChangeTimes = new HashMap<>();
+
     HistoryIndex(State state, Instant now) {
         Instant flapStart = now.minus(FLAP_WINDOW);
         for (HealthChange change :
@@ -57,6 +61,7 @@ final class HistoryIndex {
     private void addRegistration(HealthChange change) {
         String service = Keys.fold(change.serviceName());
         registrations.put(service, change);
+        serviceChangeTimes.put(service, change.time());
         if (change.to().isEmpty() && change.code() == null) {
             usables.put(service, change);
         }
@@ -74,6 +79,11 @@ final class HistoryIndex {
     }
 
     private void addCheckChange(HealthChange change, Instant flapStart) {
+        if (change.serviceId().isEmpty()) {
+            nodeChangeTimes.put(Keys.fold(change.node()), change.time());
+        } else {
+            serviceChangeTimes.put(Keys.fold(change.serviceName()), change.time());
+        }
         if (change.checkId().equals(HealthCheck.SERF_HEALTH)) {
             memberships.put(Keys.fold(change.node()), change);
         }
@@ -95,6 +105,16 @@ final class HistoryIndex {
                 : flappingChanges
                         .getOrDefault(Keys.join(check.node(), check.checkId()), List.of())
                         .reversed();
+    }
+
+    @Nullable
+    Instant lastChangeOfService(String service) {
+        return serviceChangeTimes.get(Keys.fold(service));
+    }
+
+    @Nullable
+    Instant lastChangeOfNode(String node) {
+        return nodeChangeTimes.get(Keys.fold(node));
     }
 
     /** Returns the leader elections, oldest first. */

@@ -5,7 +5,6 @@ import static registry.api.HealthSummary.State.HEALTHY;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -48,6 +47,9 @@ final class StateRecorder {
     /** The changes that have not lasted long enough to be recorded, by service. */
     private Map<String, Pending> pending = Map.of();
 
+    /** The {@linkplain HealthEvaluator#lastEvent last event} of each service at the previous evaluation. */
+    private Map<String, Instant> seenEvents = Map.of();
+
     StateRecorder(Proposer proposer) {
         this.proposer = proposer;
     }
@@ -60,6 +62,7 @@ final class StateRecorder {
     /** Forgets the unconfirmed changes. Call this method when leadership is lost. */
     void reset() {
         pending = Map.of();
+        seenEvents = Map.of();
     }
 
     /** Records the changes that have lasted long enough. Only one thread may call this method. */
@@ -72,7 +75,7 @@ final class StateRecorder {
                 first = new Pending(change, nowNanos);
             }
             if (nowNanos - first.foundAtNanos() >= MIN_STATE_DURATION.toNanos() && confirmed.size() < MAX_CHANGES) {
-                Instant time = Collections.min(List.of(first.change().time(), change.time()));
+                Instant time = first.change().time();
                 confirmed.add(new StateChange(change.service(), change.state(), time, change.reason(), change.code()));
             } else if (change.service().length() <= MAX_NAME_LENGTH) {
                 found.put(change.service(), first);
@@ -83,24 +86,24 @@ final class StateRecorder {
         evaluation.balancers().obsolete().forEach(this::delete);
     }
 
-    private static List<StateChange> changes(HealthEvaluator evaluation, Instant now) {
+    private List<StateChange> changes(HealthEvaluator evaluation, Instant now) {
         List<StateChange> changes = new ArrayList<>();
+        Map<String, Instant> events = new HashMap<>();
         for (ServiceEvaluator.Service service : evaluation.services().values()) {
             ServiceState health = service.health();
+            Instant event = evaluation.lastEvent(service);
+            events.put(health.name(), event);
             HealthChange recorded = evaluation.history().state(health.name());
             if (!health.state().jsonValue().equals(recorded == null ? HEALTHY.jsonValue() : recorded.to())) {
-                // A partial recovery starts now, although the remaining failures are older.
-                boolean isRecovery = recorded != null && isWorse(recorded.to(), health.state());
-                Instant since = health.since();
-                Instant time = isRecovery || since == null || since.isBefore(Instant.EPOCH) ? now : since;
                 changes.add(new StateChange(
                         health.name(),
                         health.state().jsonValue(),
-                        clamp(time, recorded, now),
+                        isCause(event, health, recorded) && event.isBefore(now) ? event : now,
                         HealthChange.firstLine(service.reason()),
                         service.code()));
             }
         }
+        seenEvents = events;
         for (HealthChange recorded : evaluation.history().states()) {
             String name = recorded.serviceName();
             if (isWorse(recorded.to(), HEALTHY) && !evaluation.services().containsKey(Keys.fold(name))) {
@@ -118,10 +121,15 @@ final class StateRecorder {
                 .anyMatch(each -> each.jsonValue().equals(recorded) && each.isWorseThan(other));
     }
 
-    /** Limits a time from another host's clock to the period since the previous entry. */
-    private static Instant clamp(Instant time, @Nullable HealthChange previous, Instant now) {
-        Instant start = previous != null && time.isBefore(previous.time()) ? previous.time() : time;
-        return start.isAfter(now) ? now : start;
+    /**
+     * Returns whether a service's last event explains its new state. The event must be newer than those that the
+     * previous state already reflected. Otherwise, the cause has no time of its own, like a recovery or the end of a
+     * failover, and is as recent as this evaluation.
+     */
+    private boolean isCause(Instant event, ServiceState health, @Nullable HealthChange recorded) {
+        return health.since() != null
+                && event.isAfter(seenEvents.getOrDefault(health.name(), Instant.EPOCH))
+                && (recorded == null || (event.isAfter(recorded.time()) && !isWorse(recorded.to(), health.state())));
     }
 
     /**

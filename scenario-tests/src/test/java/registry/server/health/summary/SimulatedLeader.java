@@ -96,6 +96,13 @@ public final class SimulatedLeader implements Proposer, Inventory {
                 .toList();
     }
 
+    /** Evaluates and records the cluster's health even if nothing has changed, and returns the state of a service. */
+    ServiceState record(String service) {
+        evaluatedInputs = null;
+        summary();
+        return service(service).orElseThrow();
+    }
+
     Optional<HealthChange> recordedState(String service) {
         return Optional.ofNullable(evaluator("").history().state(service));
     }
