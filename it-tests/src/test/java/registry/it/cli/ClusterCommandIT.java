@@ -285,7 +285,11 @@ final class ClusterCommandIT {
         Matcher example = Pattern.compile("(?ms)^```python\n(.*?)^```$")
                 .matcher(Files.readString(Path.of("../docs/guides/testing.md")));
         assertThat(example.find()).isTrue();
-        Files.writeString(directory.resolve("test_example.py"), example.group(1));
+        String invalidRequest = """
+                        with self.assertRaisesRegex(AssertionError, "unknown-agent"):
+                            self.control("isolate", agents=["unknown-agent"])
+                """;
+        Files.writeString(directory.resolve("test_example.py"), example.group(1) + invalidRequest);
         Launcher.Result result = Launcher.run(
                 List.of("sh", "-c", "cd " + directory + " && python3 -m unittest test_example"),
                 Map.of("PATH", Launcher.home() + "/bin:" + System.getenv("PATH")),
