@@ -11,6 +11,7 @@ import {
     formatTime,
     HOUR,
     isKnownTime,
+    isPastable,
     longText,
     MINUTE,
     nameList,
@@ -31,6 +32,12 @@ test('sanitize removes colors, normalizes line endings and shows control charact
 test('sanitize leaves no control character other than tab and newline', () => {
     const text = String.fromCharCode(...times(0x10000, (_, code) => code));
     assert.doesNotMatch(sanitize(text).replace(/[\t\n]/g, ''), /[\p{Cc}\p{Bidi_Control}]/u);
+});
+
+test('sanitize changes no pastable command', () => {
+    const text = times(0x10000, (_, code) => String.fromCharCode(code)).filter(isPastable).join('');
+    assert.equal(sanitize(text), text);
+    assert.ok(isPastable('a \'ü名😀\''));
 });
 
 test('firstLine skips blank lines and truncates', () => {
@@ -117,6 +124,7 @@ test('a shell reads each quoted word as the original text', () => {
 test('commands quote only where necessary, and guard an argument that looks like a flag', () => {
     assert.equal(shellArgument('web-1/a.b'), 'web-1/a.b');
     assert.equal(shellArgument('-recurse'), '-- -recurse');
+    assert.equal(shellArgument('=ls'), '\'=ls\'');
     assert.equal(
         curlCommand('http://agent/v1/kv/a?raw', '-X PUT'),
         'curl -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" -X PUT \'http://agent/v1/kv/a?raw\'',

@@ -2,6 +2,7 @@ import './browser-globals.js';
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
 import {absoluteUrl, url} from '#ui/lib/api.js';
+import {kvCommand} from '#ui/lib/kv.js';
 import {confirmNavigation, currentRoute, instanceHref, keyHref} from '#ui/lib/router.js';
 import {hostileText, times} from './random.js';
 
@@ -19,6 +20,22 @@ test('absoluteUrl keeps the prefix of a reverse proxy and adds the selected data
     const base = 'https://proxy.example/registry';
     assert.equal(absoluteUrl('/v1/kv/a').href, `${base}/v1/kv/a?dc=dc2`);
     assert.equal(absoluteUrl('/v1/kv/a?raw').href, `${base}/v1/kv/a?raw&dc=dc2`);
+});
+
+test('absoluteUrl keeps a name that a browser would resolve', () => {
+    for (const name of ['.', '..', '...', '.a', 'a/..']) {
+        const {pathname} = absoluteUrl(url`/v1/kv/${name}?raw`);
+        assert.equal(decodeURIComponent(pathname), `/registry/v1/kv/${name}`);
+    }
+});
+
+test('kvCommand is empty only if the CLI cannot address the key', () => {
+    for (const key of ['', '/', '/a', 'a//', '.', '../a', 'a/./', 'a/..', 'a\tb', 'a\u00a0b']) {
+        assert.equal(kvCommand('delete -recurse', key), '', key);
+    }
+    for (const key of ['a', 'a/', 'a/b', '.a/..b/c../...', 'a b', 'ü名😀']) {
+        assert.notEqual(kvCommand('delete -recurse', key), '', key);
+    }
 });
 
 test('a link preserves any names and search text', () => {

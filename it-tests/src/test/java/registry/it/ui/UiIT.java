@@ -179,12 +179,18 @@ final class UiIT {
         browser.tabTo("button.primary");
         browser.press("Enter");
         browser.awaitTrue("document.querySelector('button.primary').disabled");
-        browser.awaitText(".copyable", "-flags=7");
         assertThat(agent.get("/v1/kv/config?recurse").text()).contains("\"Flags\":7", base64("1009ä"));
         browser.awaitText(".field-hint", "6 bytes");
         browser.click("button", "Delete key");
         browser.click("dialog button", "Delete key");
         browser.awaitText(".empty", "There are no keys with this prefix");
+    }
+
+    @Test
+    void commandKeepsFlagsOfKey() throws Exception {
+        putKey("flagged", "value");
+        open("#/key/flagged");
+        browser.awaitText(".copyable", "-flags=7 flagged value");
     }
 
     @Test

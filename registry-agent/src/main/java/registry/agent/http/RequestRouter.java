@@ -97,7 +97,7 @@ final class RequestRouter {
         }
         boolean isPrintable = config.http().disableUnprintableCharFilter() || UrlCodec.isPrintable(path);
         if (!(isPrintable && UrlCodec.isClean(path))
-                && !isRegistrationPath(path)
+                && !endsWithArbitraryName(path)
                 && !"exact".equals(info.headers.apply("X-Registry-Path"))) {
             if (isPrintable && info.isWrite() && path.startsWith("/v1/kv/")) {
                 return new Immediate(NON_CANONICAL_KEY);
@@ -161,12 +161,14 @@ final class RequestRouter {
     }
 
     /**
-     * Returns whether the path belongs to the agent's service or check endpoints. These paths are exempt from
-     * normalization and from the filter for unprintable characters. The exemption lets clients deregister a service or
-     * check regardless of the characters in its ID.
+     * Returns whether the path is exempt from normalization and from the filter for unprintable characters. The
+     * exemption lets clients remove a service, check, member or problem regardless of the characters in its name.
      */
-    private static boolean isRegistrationPath(String path) {
-        return path.startsWith("/v1/agent/service/") || path.startsWith("/v1/agent/check/");
+    private static boolean endsWithArbitraryName(String path) {
+        return path.startsWith("/v1/agent/service/")
+                || path.startsWith("/v1/agent/check/")
+                || path.startsWith("/v1/agent/force-leave/")
+                || path.startsWith("/v1/health/dismiss/");
     }
 
     private RouteMatch route(RequestInfo info, String path, RouteTable.Resource resource) {

@@ -63,12 +63,15 @@ public final class HealthCommands {
         if (flags.isJson()) {
             terminal.printJson(json);
         } else {
-            new HealthFormatter(ZonedDateTime.now(ZoneId.systemDefault()))
-                    .lines(summary)
-                    .forEach(line -> line.print(terminal));
+            formatter(flags).lines(summary).forEach(line -> line.print(terminal));
         }
         agent.warnIfNeedsToken(summary);
         exitWith(summary.state());
+    }
+
+    private static HealthFormatter formatter(Flags flags) {
+        return new HealthFormatter(
+                ZonedDateTime.now(ZoneId.systemDefault()), flags.get("http-addr"), flags.get("datacenter"));
     }
 
     private static byte[] summaryBody(String errorPrefix, Response response, AgentConnection agent) {
@@ -119,7 +122,7 @@ public final class HealthCommands {
         }
         State state;
         try {
-            state = explain(name, isNode, flags.isJson(), terminal, agent);
+            state = explain(name, isNode, flags, terminal, agent);
         } catch (CommandException e) {
             throw new CommandException(e.text(), UNKNOWN);
         }
@@ -127,12 +130,11 @@ public final class HealthCommands {
     }
 
     /** Prints the diagnosis, and returns the state that determines the exit code. */
-    private static State explain(
-            String name, boolean isNode, boolean isJson, Terminal terminal, AgentConnection agent) {
+    private static State explain(String name, boolean isNode, Flags flags, Terminal terminal, AgentConnection agent) {
         var query = new UrlQuery().addIf(!isNode, "service", name);
         Response response = agent.send(WHY_ERROR, "GET", SUMMARY_PATH, query, new byte[0]);
         HealthSummary summary = parse(WHY_ERROR, summaryBody(WHY_ERROR, response, agent), HealthSummary.class);
-        var formatter = new HealthFormatter(ZonedDateTime.now(ZoneId.systemDefault()));
+        HealthFormatter formatter = formatter(flags);
         boolean hasLeader = summary.leader();
         if (!hasLeader) {
             formatter.leaderlessWarning(summary).forEach(line -> terminal.printError(line.text()));
@@ -144,7 +146,7 @@ public final class HealthCommands {
                 node != null && (isNode || isFound) ? node : diagnoseService(name, summary, formatter, agent);
         boolean isHidden = agent.needsToken(summary) && !diagnosis.state().isWorseThan(State.UNKNOWN);
         State state = isHidden ? State.UNKNOWN : diagnosis.state();
-        if (isJson) {
+        if (flags.isJson()) {
             terminal.printJson(diagnosis
                     .toJson()
                     .put("State", state.jsonValue())

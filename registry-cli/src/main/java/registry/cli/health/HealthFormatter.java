@@ -6,6 +6,8 @@ import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -24,16 +26,21 @@ import registry.api.HealthSummary.ServiceState;
 import registry.api.HealthSummary.State;
 import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Totals;
+import registry.cli.terminal.Terminal;
+import registry.common.os.ShellWords;
 
 /**
  * Formats the health summary, the health history and HAProxy status reports for the terminal.
  *
  * @param now the current time in the user's time zone
+ * @param address the value of {@code -http-addr}, or an empty string
+ * @param datacenter the value of {@code -datacenter}, or an empty string
  */
-record HealthFormatter(ZonedDateTime now) {
+record HealthFormatter(ZonedDateTime now, String address, String datacenter) {
     static final String LAST_KNOWN_STATE = "Without a leader, this is the last known state and may be out of date.";
 
     private static final int MAX_INSTANCE_IDS = 5;
+    private static final Pattern FORCE_LEAVE = Pattern.compile("(^|run: )registry force-leave ");
     private static final String SINCE = " (since %s, %s ago)";
     private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss");
     private static final DateTimeFormatter DATE_TIME = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm");
@@ -107,29 +114,40 @@ record HealthFormatter(ZonedDateTime now) {
     }
 
     Line heading(Problem problem) {
-        return heading(problem.state(), problem.title(), problem.detail(), problem.since());
+        return heading(problem.state(), problem.title(), withForceLeaveAddress(problem.detail()), problem.since());
     }
 
     private Line heading(State state, String title, String detail, @Nullable Instant since) {
         return new Line(state, title, withPrefix(": ", detail) + formatTime(SINCE, since));
     }
 
-    static List<Line> advice(Problem problem) {
-        var lines = new ArrayList<Line>();
-        for (Advice advice : problem.advice()) {
-            String command = withPrefix(": ", advice.command());
-            lines.add(Line.indented(advice.text() + command));
-        }
+    /** Omits a step whose command has control characters, because the printed command would have another name. */
+    List<Line> advice(Problem problem) {
+        var steps = new ArrayList<Advice>();
+        problem.advice().forEach(step -> steps.add(new Advice(step.text(), withForceLeaveAddress(step.command()))));
         if (problem.dismissible()) {
-            String id = shellWord(problem.id());
-            lines.add(Line.indented("If this is intended, dismiss the problem: registry dismiss " + id));
+            String flags = flag("http-addr", address) + flag("datacenter", datacenter);
+            steps.add(new Advice(
+                    "If this is intended, dismiss the problem",
+                    "registry dismiss " + flags + ShellWords.argument(problem.id())));
         }
-        return lines;
+        return steps.stream()
+                .filter(step -> Terminal.printable(step.command(), "").equals(step.command()))
+                .map(step -> Line.indented(step.text() + withPrefix(": ", step.command())))
+                .toList();
     }
 
-    /** Quotes an untrusted name, so that the user can safely paste it into a shell. */
-    private static String shellWord(String word) {
-        return word.matches("[\\w.:/-]+") ? word : "'" + word.replace("'", "'\\''") + "'";
+    /**
+     * Directs a suggested {@code force-leave} to the cluster that has the problem. The command only applies to its
+     * agent's datacenter, so with {@code -datacenter} the user must fill in an address.
+     */
+    private String withForceLeaveAddress(String text) {
+        String agent = datacenter.isEmpty() ? address : "ADDRESS IN " + datacenter;
+        return FORCE_LEAVE.matcher(text).replaceFirst("$0" + Matcher.quoteReplacement(flag("http-addr", agent)));
+    }
+
+    private static String flag(String name, String value) {
+        return value.isEmpty() ? "" : "-%s=%s ".formatted(name, ShellWords.quote(value));
     }
 
     /** Returns a line such as "web-2 on n2: check http is critical (since …): timeout". */

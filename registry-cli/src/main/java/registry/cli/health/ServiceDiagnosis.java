@@ -60,11 +60,11 @@ record ServiceDiagnosis(
         var otherProblems = new ArrayList<Line>();
         for (Problem problem : problems()) {
             if (entry != null && repeats(problem, entry)) {
-                lines.addAll(HealthFormatter.advice(problem));
+                lines.addAll(formatter.advice(problem));
             } else {
                 otherProblems.add(Line.EMPTY);
                 otherProblems.add(formatter.heading(problem));
-                otherProblems.addAll(HealthFormatter.advice(problem));
+                otherProblems.addAll(formatter.advice(problem));
             }
         }
         changes(entry).forEach(text -> lines.add(Line.indented(text)));

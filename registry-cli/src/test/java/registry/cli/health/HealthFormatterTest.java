@@ -7,10 +7,14 @@ import java.time.ZonedDateTime;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import registry.api.HealthSummary;
+import registry.api.HealthSummary.Kind;
+import registry.api.HealthSummary.Problem;
+import registry.api.HealthSummary.State;
 import registry.api.json.Json;
 
 class HealthFormatterTest {
-    private static final HealthFormatter TEXT = new HealthFormatter(ZonedDateTime.parse("2026-12-22T03:00:00Z"));
+    private static final HealthFormatter TEXT =
+            new HealthFormatter(ZonedDateTime.parse("2026-12-22T03:00:00Z"), "", "");
 
     private static List<String> lines(String summary) {
         return TEXT.lines(Json.read(summary.getBytes(UTF_8), HealthSummary.class)).stream()
@@ -39,6 +43,17 @@ class HealthFormatterTest {
                         "  web-2 on n2: check http is critical: re?fused",
                         "",
                         HealthFormatter.LAST_KNOWN_STATE);
+    }
+
+    @Test
+    void directsForceLeaveInRejectionToTheAgentThatReportedIt() {
+        String detail = "Only if you reinstalled that host, run: registry force-leave ";
+        var problem = Problem.of(Kind.REGISTRATION_FAILED, State.DEGRADED, "", "Rejected", detail + "-- -a");
+
+        assertThat(new HealthFormatter(TEXT.now(), "unix:///$1", "")
+                        .heading(problem)
+                        .text())
+                .endsWith(detail + "-http-addr='unix:///$1' -- -a");
     }
 
     @Test

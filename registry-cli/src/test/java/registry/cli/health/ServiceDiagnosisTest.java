@@ -75,7 +75,7 @@ class ServiceDiagnosisTest {
                         history,
                         history,
                         List.of(Json.mapper().convertValue(list(reports), HaproxyReport[].class)),
-                        new HealthFormatter(NOW.atZone(ZoneOffset.UTC)))
+                        new HealthFormatter(NOW.atZone(ZoneOffset.UTC), "", ""))
                 .lines().stream().map(Line::text).toList();
     }
 

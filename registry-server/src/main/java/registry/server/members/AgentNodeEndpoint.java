@@ -14,6 +14,7 @@ import registry.common.acl.Authorizer;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
 import registry.common.identity.MembershipView;
+import registry.common.os.ShellWords;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
 import registry.rpc.WriteContext;
@@ -163,8 +164,10 @@ public record AgentNodeEndpoint(ServerContext server) {
         }
     }
 
-    static String readmissionAdvice(String node) {
-        return ErrorTexts.NAME_RESERVED + ". Only if you reinstalled that host, run: registry force-leave " + node;
+    /** Returns the reason for rejecting a node whose name is reserved. */
+    public static String readmissionAdvice(String node) {
+        return ErrorTexts.NAME_RESERVED + ". Only if you reinstalled that host, run: registry force-leave "
+                + ShellWords.argument(node);
     }
 
     private ApiResponse leave(State state, Authorizer caller, ServerRequest request) {

@@ -2,7 +2,7 @@
 import {useState} from '../vendor/preact.js';
 import {config} from '../lib/config.js';
 import {html} from '../lib/html.js';
-import {Copyable} from './copy.js';
+import {CommandField} from './copy.js';
 import {Dialog} from './dialog.js';
 import {Field, TextInput, useSubmit} from './form.js';
 import {ErrorNotice} from './page.js';
@@ -61,14 +61,8 @@ function ActionForm(props) {
                     label=${html`Type <code><${Name} text=${confirmation}/></code> to confirm`}>
                     <${TextInput} value=${typed} onChange=${setTyped}/>
                 <//>`}
-            <div class="field">
-                <span class="field-label">
-                    ${isRemote
-                        ? html`Run this command on <${Name} text=${node}/>`
-                        : 'Equivalent command'}
-                </span>
-                <${Copyable} text=${command(reason)}/>
-            </div>
+            <${CommandField} command=${command(reason)}
+                label=${isRemote ? html`Run this command on <${Name} text=${node}/>` : undefined}/>
             <${ErrorNotice} message=${error}/>
             <div class="actions">
                 <button type="button" onClick=${onClose}>${isRemote ? 'Close' : 'Cancel'}</button>

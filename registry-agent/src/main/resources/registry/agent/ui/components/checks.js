@@ -1,5 +1,5 @@
 // Health checks, and the actions that affect them.
-import {url} from '../lib/api.js';
+import {url, withoutDotSegments} from '../lib/api.js';
 import {curlCommand, formatTime, longText, sanitize, shellQuote} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {checkOutput, checkStatus, SERF_HEALTH, SERVERS_SERVICE, urgency} from '../lib/status.js';
@@ -8,9 +8,6 @@ import {Action} from './action.js';
 import {Section} from './page.js';
 import {Status} from './status.js';
 import {Age, Name} from './text.js';
-
-/** The address of the local agent in commands that the user runs on a node. */
-export const LOCAL_AGENT = 'http://127.0.0.1:8500';
 
 export function CheckList({checks}) {
     const rank = check => urgency(checkStatus(check));
@@ -52,10 +49,10 @@ function Check({check}) {
 }
 
 function RunCheck({check}) {
-    const path = url`/v1/agent/check/run/${check.CheckID}`;
+    const path = withoutDotSegments(url`/v1/agent/check/run/${check.CheckID}`);
     return html`
         <${Action} label="Run check" node=${check.Node}
-            command=${() => curlCommand(LOCAL_AGENT + path, '-X PUT')}>
+            command=${() => curlCommand(path, '-X PUT')}>
             Runs <b><${Name} text=${check.Name}/></b> immediately instead of waiting for its
             interval of ${check.Interval}.
         <//>`;
@@ -72,7 +69,7 @@ export function MaintenanceAction({node, instanceId, checks}) {
     const command = reason => [
         `registry maint ${enable ? '-enable' : '-disable'}`,
         instanceId && `-service=${shellQuote(instanceId)}`,
-        reason && `-reason=${shellQuote(reason)}`,
+        enable && reason && `-reason=${shellQuote(reason)}`,
     ].filter(Boolean).join(' ');
     const target = html`<b><${Name} text=${instanceId ?? `all instances on ${node}`}/></b>`;
     return html`

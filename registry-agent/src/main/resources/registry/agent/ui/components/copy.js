@@ -1,6 +1,6 @@
 // Text with a button that copies it to the clipboard.
 import {useEffect, useRef, useState} from '../vendor/preact.js';
-import {sanitize} from '../lib/format.js';
+import {isPastable, sanitize} from '../lib/format.js';
 import {html} from '../lib/html.js';
 
 const FEEDBACK_MILLIS = 2_000;
@@ -34,3 +34,13 @@ export function Copyable({text, name = 'command'}) {
             </button>
         </span>`;
 }
+
+/** A labeled command, or a note if the command is empty or cannot be pasted. */
+export const CommandField = ({label = 'Equivalent command', command}) =>
+    command && isPastable(command)
+        ? html`
+            <div class="field">
+                <span class="field-label">${label}</span>
+                <${Copyable} text=${command}/>
+            </div>`
+        : html`<p class="muted">This input cannot be used on the command line.</p>`;

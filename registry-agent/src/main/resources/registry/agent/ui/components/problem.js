@@ -1,6 +1,15 @@
 // A problem of the health summary, with its causes, the affected services and the advice.
 import {request, url} from '../lib/api.js';
-import {firstLine, formatTime, plural, sanitize, shellArgument} from '../lib/format.js';
+import {remoteDatacenter} from '../lib/config.js';
+import {
+    firstLine,
+    formatTime,
+    isPastable,
+    plural,
+    sanitize,
+    shellArgument,
+    shellQuote,
+} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {instanceHref, nodeHref, serviceHref} from '../lib/router.js';
 import {checkStatus, problemStatus, SERF_HEALTH, urgency} from '../lib/status.js';
@@ -61,8 +70,18 @@ export const ProblemList = ({problems}) => problems.length > 0 && html`
 export const ProblemSection = ({problems}) => problems.length > 0
     && html`<${Section} title="Problems"><${ProblemList} problems=${problems}/><//>`;
 
+/**
+ * Adds a placeholder for an agent's address to a force-leave in another datacenter. The command
+ * only applies to its agent's datacenter, where another node may have the same name.
+ */
+function withForceLeaveAddress(text) {
+    const flag = remoteDatacenter && `-http-addr=${shellQuote(`ADDRESS IN ${remoteDatacenter}`)} `;
+    return text.replace(/(^|run: )registry force-leave /, command => command + flag);
+}
+
 function ProblemCard({problem}) {
-    const {Kind, Subject, Title, Detail, Since} = problem;
+    const {Kind, Subject, Title, Since} = problem;
+    const detail = withForceLeaveAddress(problem.Detail ?? '');
     const status = problemStatus(problem);
     const href = subjectHref(problem);
     const isOnOwnPage = href === location.hash.replace(/\?.*/s, '');
@@ -81,7 +100,7 @@ function ProblemCard({problem}) {
                         <b><${Age} time=${Since}/></b><span> since ${formatTime(Since)}</span>
                     </small>`}
             </div>
-            ${Detail && html`<p class="problem-detail"><${Name} text=${Detail}/></p>`}
+            ${detail && html`<p class="problem-detail"><${Name} text=${detail}/></p>`}
             <${Causes} problem=${problem}/>
             ${Subject !== 'service' && html`<${Effects} services=${problem.Services}/>`}
             <div class="actions">
@@ -144,9 +163,11 @@ function Effects({services}) {
             </details>`}`;
 }
 
-const Advice = ({steps}) => steps.map(({Text, Command}) => html`
+const Advice = ({steps}) => steps.filter(step => isPastable(step.Command)).map(step => html`
     <p class="advice">
-        ${sanitize(Text)}${Command ? html`: <${Copyable} text=${Command}/>` : '.'}
+        ${sanitize(step.Text)}${step.Command
+            ? html`: <${Copyable} text=${withForceLeaveAddress(step.Command)}/>`
+            : '.'}
     </p>`);
 
 function DismissAction({problem}) {

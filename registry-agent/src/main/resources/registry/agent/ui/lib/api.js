@@ -17,10 +17,16 @@ export function url(strings, ...values) {
 export const withParameter = (path, parameter) =>
     path + (path.includes('?') ? '&' : '?') + parameter;
 
+/**
+ * Encodes the slash before the names "." and "..". Browsers and curl would otherwise resolve them,
+ * and address another endpoint.
+ */
+export const withoutDotSegments = path => path.replace(/\/(?=\.\.?([/?]|$))/g, '%2F');
+
 /** Returns the absolute URL of an API path in the selected datacenter. */
 export function absoluteUrl(path) {
     const target = remoteDatacenter ? withParameter(path, url`dc=${remoteDatacenter}`) : path;
-    return new URL(target.slice(1), baseUrl);
+    return new URL(withoutDotSegments(target).slice(1), baseUrl);
 }
 
 /** Returns whether ACLs removed items from a response. */
@@ -45,17 +51,12 @@ export class ApiError extends Error {
  * @throws {ApiError} if the response has an error status
  */
 export async function request(method, path, {body, signal, token = storedToken()} = {}) {
-    const target = absoluteUrl(path);
-    // Browsers resolve a path segment such as "..", which would address a different endpoint.
-    if (target.pathname !== baseUrl.pathname + path.slice(1).replace(/\?.*/s, '')) {
-        throw new Error('Browsers cannot send this name in a URL. Use the command line instead.');
-    }
     const headers = {
         'X-Registry-Path': 'exact',
         [STATUS_HEADER]: 'header',
         ...(token && {[TOKEN_HEADER]: token}),
     };
-    const response = await fetch(target, {
+    const response = await fetch(absoluteUrl(path), {
         method,
         body,
         signal,

@@ -87,14 +87,26 @@ export const formatFullTime = time => fullFormat.format(new Date(time));
 export const formatTick = (time, range) =>
     range > DAY ? dayFormat.format(time) : timeFormat.format(time).slice(0, 5);
 
-/** Quotes a word for a POSIX shell, if necessary. */
+/**
+ * Returns whether a command stays the same when it is displayed and pasted. With a control
+ * character, it could address another name.
+ */
+export const isPastable = command => !/[\p{C}\p{Zl}\p{Zp}]/u.test(command);
+
+/** Quotes a word for a POSIX shell, if necessary. zsh also expands a leading "=". */
 export const shellQuote = word =>
-    /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll('\'', '\'\\\'\'')}'`;
+    /^(?!=)[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll('\'', '\'\\\'\'')}'`;
 
 /** Quotes a positional argument, and puts `guard` before one that looks like a flag. */
 export const shellArgument = (word, guard = '--') =>
     (word.startsWith('-') ? `${guard} ` : '') + shellQuote(word);
 
-/** Returns a curl command that sends the token from the environment, as the CLI does. */
-export const curlCommand = (target, ...options) =>
-    ['curl', '-H "X-Consul-Token: $CONSUL_HTTP_TOKEN"', ...options, shellQuote(target)].join(' ');
+/**
+ * Returns a curl command. Like the CLI, it takes the token from the environment, and also the
+ * agent's address if `target` is only a path.
+ */
+export const curlCommand = (target, ...options) => [
+    'curl -H "X-Consul-Token: $CONSUL_HTTP_TOKEN"',
+    ...options,
+    (target.startsWith('/') ? '"${CONSUL_HTTP_ADDR:-127.0.0.1:8500}"' : '') + shellQuote(target),
+].join(' ');

@@ -1,5 +1,18 @@
 // Writes to the KV store.
 import {request} from './api.js';
+import {shellArgument} from './format.js';
+
+/** The characters that the agent accepts in a path. */
+const PRINTABLE = /^[ \p{L}\p{M}\p{N}\p{P}\p{S}]+$/u;
+
+/**
+ * Returns `registry kv SUBCOMMAND KEY REST…`, or an empty string if the CLI cannot address the key
+ * or prefix. The CLI removes a leading slash, so it would take the prefix "/" for the whole store.
+ */
+export const kvCommand = (subcommand, key, ...rest) =>
+    PRINTABLE.test(key) && !/\/\/|\/\.\.?(\/|$)/.test(`/${key}`)
+        ? ['registry kv', subcommand, shellArgument(key), ...rest].join(' ')
+        : '';
 
 /**
  * Runs one KV operation as a transaction. Unlike the path of a KV request, a transaction can

@@ -1,5 +1,5 @@
 // The status that each registry-haproxy process reports.
-import {formatTime, plural, shellQuote} from '../lib/format.js';
+import {formatTime, plural} from '../lib/format.js';
 import {
     backendStatus,
     differsFromCatalog,
@@ -9,7 +9,7 @@ import {
     reportStatus,
 } from '../lib/haproxy-reports.js';
 import {html} from '../lib/html.js';
-import {kvTransaction} from '../lib/kv.js';
+import {kvCommand, kvTransaction} from '../lib/kv.js';
 import {matches} from '../lib/search.js';
 import {hasNoLeader, query} from '../lib/store.js';
 import {problemsOf, serviceState} from '../lib/summary.js';
@@ -136,7 +136,7 @@ const COLUMNS = [
 
 const RemoveReportAction = ({reportKey}) => html`
     <${Action} label="Remove report" destructive
-        command=${() => `registry kv delete ${shellQuote(reportKey)}`}
+        command=${() => kvCommand('delete', reportKey)}
         run=${() => kvTransaction({Verb: 'delete', Key: reportKey})}>
         Removes the stale status report. If registry-haproxy starts again, it publishes a new one.
     <//>`;

@@ -3,13 +3,13 @@ import {useEffect, useState} from '../vendor/preact.js';
 import {request, url} from '../lib/api.js';
 import {config} from '../lib/config.js';
 import {decodeBase64, decodeUtf8, encodeBase64, withLineEndingsOf} from '../lib/encoding.js';
-import {plural, sanitize, shellArgument, shellQuote} from '../lib/format.js';
+import {isPastable, plural, sanitize, shellQuote} from '../lib/format.js';
 import {html} from '../lib/html.js';
-import {kvTransaction} from '../lib/kv.js';
+import {kvCommand, kvTransaction} from '../lib/kv.js';
 import {navigate, prefixHref, useUnsavedChanges} from '../lib/router.js';
 import {query} from '../lib/store.js';
 import {Action} from '../components/action.js';
-import {Copyable} from '../components/copy.js';
+import {CommandField} from '../components/copy.js';
 import {CodeInput, Field, useSubmit} from '../components/form.js';
 import {ErrorNotice, Notice, PageHeader, Pending} from '../components/page.js';
 import {Name} from '../components/text.js';
@@ -93,13 +93,12 @@ function Editor({name, pair, stored, size}) {
         await kvTransaction({Verb: 'cas', Key: name, Index: base.index, Flags, Value});
         setBase({...base, text});
     });
-    const value = text.length > MAX_INLINE_VALUE_LENGTH || /\n|^[-@]/.test(text)
+    const value = text.length > MAX_INLINE_VALUE_LENGTH || /^[-@]/.test(text) || !isPastable(text)
         ? '@FILE'
         : shellQuote(text);
     // A write without -flags would reset the flags. JSON.parse has rounded a very large value.
     const flags = pair?.Flags > Number.MAX_SAFE_INTEGER ? 'FLAGS' : pair?.Flags;
     const options = `-cas -modify-index=${base.index}${flags ? ` -flags=${flags}` : ''}`;
-    const command = `registry kv put ${options} ${shellArgument(name)} ${value}`;
     return html`
         <form class="form card stack" onSubmit=${submit}>
             <${Field} label="Value"
@@ -117,10 +116,7 @@ function Editor({name, pair, stored, size}) {
                         disabled=${hasConflict || (pair && !isEdited)}>Save</button>
                     ${isEdited && html`<span class="muted">Unsaved changes</span>`}
                 </div>
-                <div class="field">
-                    <span class="field-label">Equivalent command</span>
-                    <${Copyable} text=${command}/>
-                </div>`}
+                <${CommandField} command=${kvCommand(`put ${options}`, name, value)}/>`}
         </form>`;
 }
 
@@ -175,8 +171,7 @@ function DeleteKeyAction({name, index}) {
     };
     return html`
         <${Action} label="Delete key" destructive run=${run}
-            command=${() =>
-                `registry kv delete -cas -modify-index=${index} ${shellArgument(name)}`}>
+            command=${() => kvCommand(`delete -cas -modify-index=${index}`, name)}>
             Permanently deletes the key <b><${Name} text=${name}/></b>.
         <//>`;
 }

@@ -2,9 +2,9 @@
 import {useEffect, useState} from '../vendor/preact.js';
 import {getJson, url} from '../lib/api.js';
 import {config} from '../lib/config.js';
-import {plural, shellArgument} from '../lib/format.js';
+import {plural} from '../lib/format.js';
 import {html} from '../lib/html.js';
-import {kvTransaction} from '../lib/kv.js';
+import {kvCommand, kvTransaction} from '../lib/kv.js';
 import {keyHref, navigate, prefixHref} from '../lib/router.js';
 import {matches} from '../lib/search.js';
 import {query} from '../lib/store.js';
@@ -72,12 +72,12 @@ function NewKeyForm({prefix}) {
     const [name, setName] = useState('');
     const openEditor = event => {
         event.preventDefault();
-        navigate(keyHref(prefix + name));
+        navigate(keyHref(prefix + name.replace(/^\/+/, '')));
     };
     return html`
         <form class="field-row new-key" onSubmit=${openEditor}>
             <${Field} label="New key">
-                <${TextInput} required value=${name} onChange=${setName}
+                <${TextInput} required pattern=".*[^\\/].*" value=${name} onChange=${setName}
                     placeholder="name or path/to/name"/>
             <//>
             <button>Create key…</button>
@@ -91,7 +91,7 @@ function DeletePrefixAction({prefix}) {
     };
     return html`
         <${Action} label="Delete prefix" destructive confirmation=${prefix} run=${run}
-            command=${() => `registry kv delete -recurse ${shellArgument(prefix)}`}>
+            command=${() => kvCommand('delete -recurse', prefix)}>
             Permanently deletes all keys with the prefix <b><${Name} text=${prefix}/></b>.
             <${KeyCount} prefix=${prefix}/>
         <//>`;

@@ -8,7 +8,7 @@ import {hasNoLeader, query} from '../lib/store.js';
 import {nodeProblems, nodeStatus, problemsInvolving, serverState} from '../lib/summary.js';
 import {Action} from '../components/action.js';
 import {RecentChanges} from '../components/change-list.js';
-import {CheckList, LOCAL_AGENT, MaintenanceAction} from '../components/checks.js';
+import {CheckList, MaintenanceAction} from '../components/checks.js';
 import {InstanceTable} from '../components/instance-table.js';
 import {ListResult, NotFound, PageHeader, Properties, Section} from '../components/page.js';
 import {ProblemSection} from '../components/problem.js';
@@ -27,10 +27,12 @@ export const nodePage = {
     View: Node,
 };
 
-function Node({params: [name], search}) {
-    const result = query(nodePath(name));
-    const history = query(nodeHistoryPath(name));
+function Node({params: [requestedName], search}) {
+    const result = query(nodePath(requestedName));
+    const history = query(nodeHistoryPath(requestedName));
     const node = result.data;
+    // The URL may spell the name in another case than the health summary.
+    const name = node?.Node ?? requestedName;
     const checks = node?.Checks.filter(check => !check.ServiceID);
     const problems = problemsInvolving(name);
     const status = nodeStatus(name, checks ?? []);
@@ -89,7 +91,7 @@ function RemoveNodeAction({name, checks}) {
         : request('PUT', '/v1/catalog/deregister', {body});
     const command = () => agentCheck
         ? `registry force-leave -prune ${shellArgument(name)}`
-        : curlCommand(`${LOCAL_AGENT}/v1/catalog/deregister`, '-X PUT -d', shellQuote(body));
+        : curlCommand('/v1/catalog/deregister', '-X PUT -d', shellQuote(body));
     return html`
         <${Action} label="Remove node" destructive run=${run} command=${command}>
             Removes <b><${Name} text=${name}/></b> with its services and checks from the catalog,

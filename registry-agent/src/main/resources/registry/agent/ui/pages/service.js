@@ -1,7 +1,7 @@
 // One service: its instances, traffic and history.
 import {absoluteUrl, url} from '../lib/api.js';
 import {config, remoteDatacenter} from '../lib/config.js';
-import {curlCommand, shellArgument, shellQuote} from '../lib/format.js';
+import {curlCommand, isPastable, shellArgument, shellQuote} from '../lib/format.js';
 import {HAPROXY_REPORTS} from '../lib/haproxy-reports.js';
 import {limitPassingDurations} from '../lib/history.js';
 import {html} from '../lib/html.js';
@@ -76,5 +76,5 @@ function commands(name) {
         `registry why ${flag}${shellArgument(name)}`,
         ...(config.dnsPort > 0 ? [dig] : []),
         curlCommand(absoluteUrl(`${instancesPath(name)}?passing`).href),
-    ];
+    ].filter(isPastable);
 }

@@ -17,6 +17,7 @@ import registry.api.HealthSummary.Advice;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.ServiceState;
 import registry.api.HealthSummary.Subject;
+import registry.common.os.ShellWords;
 
 /** The phrases of the health summary, which the web UI, the CLI and the log all show. */
 final class HealthMessages {
@@ -195,11 +196,12 @@ final class HealthMessages {
                     systemdAdvice("Check the agent's log on " + check.node(), SHOW_AGENT_LOG),
                     new Advice(
                             "To remove the node permanently, stop its host, keep it stopped, and run",
-                            "registry force-leave " + shellQuote(check.node())));
+                            "registry force-leave " + ShellWords.argument(check.node())));
         }
-        if (check.isMaintenance()) {
+        // Without an instance ID, the command would end the node's maintenance.
+        if (check.isMaintenance() && !id.equals(HealthCheck.SERVICE_MAINTENANCE_PREFIX)) {
             String service = id.replaceFirst("^" + HealthCheck.SERVICE_MAINTENANCE_PREFIX, "");
-            String serviceFlag = id.equals(service) ? "" : " -service=" + shellQuote(service);
+            String serviceFlag = id.equals(service) ? "" : " -service=" + ShellWords.quote(service);
             return List.of(
                     new Advice("To end maintenance, run on " + check.node(), "registry maint -disable" + serviceFlag));
         }
@@ -213,11 +215,6 @@ final class HealthMessages {
      */
     static Advice systemdAdvice(String text, String command) {
         return new Advice(text + ". With systemd", command);
-    }
-
-    /** Quotes an argument for a POSIX shell if it contains special characters. */
-    private static String shellQuote(String argument) {
-        return argument.matches("[\\w@%+=:,./-]+") ? argument : "'" + argument.replace("'", "'\\''") + "'";
     }
 
     /** Returns a phrase such as "1 server" or "3 servers". */

@@ -29,6 +29,7 @@ import registry.common.acl.Resource;
 import registry.common.identity.MembershipView;
 import registry.common.identity.MembershipView.Peer;
 import registry.server.catalog.CatalogTable;
+import registry.server.members.AgentNodeEndpoint;
 import registry.server.state.Keys;
 import registry.server.state.State;
 
@@ -114,7 +115,12 @@ public final class RejectedRegistrations {
         Map<String, String> reasons = new TreeMap<>();
         member.metadata().forEach((key, reason) -> {
             if (key.startsWith(MembershipView.REJECTED_SERVICE_PREFIX)) {
-                reasons.put(key.substring(MembershipView.REJECTED_SERVICE_PREFIX.length()), reason);
+                // Gossip truncates a reason, so its force-leave command could name another node.
+                reasons.put(
+                        key.substring(MembershipView.REJECTED_SERVICE_PREFIX.length()),
+                        ErrorTexts.reportsReservedName(reason)
+                                ? AgentNodeEndpoint.readmissionAdvice(member.name())
+                                : reason);
             }
         });
         return reasons;

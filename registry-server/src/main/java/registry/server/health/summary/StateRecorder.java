@@ -139,7 +139,7 @@ final class StateRecorder {
      */
     void dismiss(String id, HealthEvaluator evaluation, List<Problem> problems, Instant now) {
         Problem problem = problems.stream()
-                .filter(each -> each.id().equalsIgnoreCase(id))
+                .filter(each -> Keys.fold(each.id()).equals(Keys.fold(id)))
                 .findFirst()
                 .orElseThrow(() -> ApiException.notFound("No current problem has the ID \"" + id + "\""));
         if (!problem.dismissible()) {
@@ -157,7 +157,7 @@ final class StateRecorder {
         }
         if (problem.subject() != Subject.SERVICE) {
             evaluation.balancers().all().stream()
-                    .filter(each -> each.node().equalsIgnoreCase(problem.name()))
+                    .filter(each -> Keys.fold(each.node()).equals(Keys.fold(problem.name())))
                     .filter(each -> each.status() != LoadBalancer.Status.REPORTING)
                     .forEach(each -> delete(each.pair()));
         }

@@ -75,8 +75,9 @@ class MemberFindingsTest {
     void advisesToStopOldHostIfNodeNameIsReserved() {
         var members = new FakeMembers();
         String reason = "the node name belongs to another installation. Only if you reinstalled";
-        members.put("n1", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.REJECTED_SERVICE_PREFIX, reason));
+        members.put("-n 1", "10.0.0.1", 0, State.ALIVE, "", Map.of(MembershipView.REJECTED_SERVICE_PREFIX, reason));
 
+        assertThat(problems(members, Instant.EPOCH).getFirst().detail()).endsWith("registry force-leave -- '-n 1'");
         assertThat(problems(members, Instant.EPOCH))
                 .flatMap(Problem::advice)
                 .singleElement()
