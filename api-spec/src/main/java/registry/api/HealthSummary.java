@@ -400,7 +400,8 @@ public record HealthSummary(
      * @param since when the service entered this state, or null if that is unknown or the service is healthy
      * @param healthy the number of instances whose checks are all passing and not flapping
      * @param causes the failing checks, at most {@link #MAX_CAUSES}. Warnings come after all other checks. Within each
-     *     group, checks that affect more instances come first.
+     *     group, checks that affect more instances come first. The critical checks of instances in maintenance are
+     *     included.
      * @param backends the keys of the HAProxy backends through which clients reach the service
      */
     public record ServiceState(

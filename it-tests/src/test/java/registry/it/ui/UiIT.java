@@ -268,6 +268,23 @@ final class UiIT {
     }
 
     @Test
+    void namesCriticalCheckOfInstanceInMaintenance() throws Exception {
+        agent.put("/v1/agent/service/register", """
+                {"Name": "blog", "Check": {"CheckID": "ready", "Name": "Ready", "TTL": "1h", "Status": "passing"}}
+                """);
+        agent.put("/v1/agent/service/maintenance/blog?enable=true&reason=deployment", "");
+        open("#/services/blog");
+        browser.awaitText(".advice", "maint -disable");
+
+        agent.put("/v1/agent/check/fail/ready?note=crashed", "");
+
+        browser.awaitTexts(".cause .output", "Check Ready is critical: crashed", "In maintenance: deployment");
+        browser.awaitText("td.output", "crashed");
+        assertThat(browser.texts(".advice")).isEmpty();
+        agent.put("/v1/agent/service/deregister/blog", "");
+    }
+
+    @Test
     void sortsTableByClickedColumn() throws Exception {
         registerExternal("sort-host", services("sort-10", "sort-9", "sort-11"));
         open("#/services?q=sort-");

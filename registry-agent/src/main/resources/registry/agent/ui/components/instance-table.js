@@ -35,6 +35,11 @@ const rowTerms = ({node, service, checks, status, address}) => [
 
 const sinceOf = row => decisiveCheck(row.checks, row.status)?.Since;
 
+/** A critical check matters more than the reason for maintenance, as after a failed deployment. */
+const outputOf = ({checks, status}) =>
+    checkOutput(decisiveCheck(checks, 'critical') ?? {})
+    || checkOutput(decisiveCheck(checks, status) ?? {});
+
 const NODE_COLUMN = {
     label: 'Node',
     width: '2fr',
@@ -79,8 +84,7 @@ const columns = onNode => [
         label: 'Check output',
         class: 'output wide-cell',
         width: '6fr',
-        cell: ({checks, status}) =>
-            status !== 'passing' && firstLine(checkOutput(decisiveCheck(checks, status) ?? {})),
+        cell: row => row.status !== 'passing' && firstLine(outputOf(row)),
     },
 ];
 

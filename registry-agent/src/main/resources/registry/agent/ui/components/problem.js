@@ -10,6 +10,7 @@ import {
     shellArgument,
     shellQuote,
 } from '../lib/format.js';
+import {checkLabel} from '../lib/history.js';
 import {html} from '../lib/html.js';
 import {instanceHref, nodeHref, serviceHref} from '../lib/router.js';
 import {checkStatus, problemStatus, SERF_HEALTH, urgency} from '../lib/status.js';
@@ -111,13 +112,17 @@ function ProblemCard({problem}) {
         </li>`;
 }
 
-function describeCause(cause) {
-    const {CheckID, Output, Changes} = cause;
+function describeCause(cause, problem) {
+    const {Node, CheckID, Status, Output, Changes} = cause;
     if (CheckID === SERF_HEALTH) {
         return 'The agent is unreachable';
     }
     if (checkStatus(cause) === 'maintenance') {
         return `In maintenance: ${Output}`;
+    }
+    if (problem.Causes.some(each => each.Node === Node && checkStatus(each) === 'maintenance')) {
+        const label = checkLabel({...cause, ServiceName: problem.Name});
+        return `Check ${label} is ${Status}${Output && `: ${Output}`}`;
     }
     const prefix = Changes > 0 ? `${Changes} changes in a minute: ` : '';
     return prefix + (Output || `${cause.Name} has no output`);
@@ -134,7 +139,7 @@ function Causes({problem}) {
         return html`
             <p class="cause">
                 <${Link} href=${href} text=${text}/>${' '}
-                <span class="output">${firstLine(describeCause(cause))}</span>
+                <span class="output">${firstLine(describeCause(cause, problem))}</span>
             </p>`;
     };
     // The only cause of an unreachable node would repeat the title.

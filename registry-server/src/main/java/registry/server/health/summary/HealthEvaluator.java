@@ -267,6 +267,7 @@ final class HealthEvaluator {
         List<Advice> advice = service.failures().stream()
                 .filter(each ->
                         !each.isOfNode() && !checks.isUnreachable(each.check().node()))
+                .filter(each -> !each.masksCriticalCheck())
                 .findFirst()
                 .map(each -> HealthMessages.advice(each.check()))
                 .orElse(List.of());
@@ -408,19 +409,25 @@ final class HealthEvaluator {
         }
         HealthSummary.State health = Collections.min(states);
         String detail = String.join("; ", effects);
-        Problem problem = worst == null
-                ? departure(impact, health, detail)
-                : Problem.of(kindOf(condition), health, impact.node, HealthMessages.node(worst, condition), detail)
-                        .withAdvice(HealthMessages.advice(worst))
-                        .withSince(
-                                condition == CheckSeverity.UNREACHABLE
-                                        ? observed.unreachableSince(worst)
-                                        : worst.since())
-                        .withCauses(List.of(checks.cause(worst, List.of())));
+        Problem problem =
+                worst == null ? departure(impact, health, detail) : checkProblem(impact.node, worst, health, detail);
         if (worst != null && condition != CheckSeverity.MAINTENANCE) {
             impact.symptoms.add(Symptom.risk(Subject.NODE, impact.node, worst.checkId()));
         }
         return Optional.of(problem.withSymptoms(impact.symptoms).withServices(List.copyOf(impact.services.keySet())));
+    }
+
+    private Problem checkProblem(String node, HealthCheck worst, HealthSummary.State health, String detail) {
+        CheckSeverity condition = checks.condition(worst);
+        List<HealthCheck> masked = checks.maskedBy(worst, CatalogTable.checksOn(state, node));
+        return Problem.of(kindOf(condition), health, node, HealthMessages.node(worst, condition), detail)
+                .withAdvice(masked.isEmpty() ? HealthMessages.advice(worst) : List.of())
+                .withSince(condition == CheckSeverity.UNREACHABLE ? observed.unreachableSince(worst) : worst.since())
+                .withCauses(Stream.concat(Stream.of(worst), masked.stream())
+                        .limit(ServiceState.MAX_CAUSES)
+                        .map(check -> checks.cause(
+                                check, check.serviceId().isEmpty() ? List.of() : List.of(check.serviceId())))
+                        .toList());
     }
 
     private static Problem departure(NodeImpact impact, HealthSummary.State health, String detail) {

@@ -336,10 +336,7 @@ final class ServiceEvaluator {
                         : earliest(verdict.since(), recordedSince(checks.name(), verdict.state())),
                 /* healthy= */ Collections.frequency(checks.conditions(), CheckSeverity.NONE),
                 /* instances= */ checks.conditions().size(),
-                checks.failures().stream()
-                        .limit(ServiceState.MAX_CAUSES)
-                        .map(CheckEvaluator.Failure::cause)
-                        .toList(),
+                checks.causes(),
                 balancers.backendKeys(checks.name()));
     }
 
