@@ -22,7 +22,9 @@ test('maintenance takes precedence over failed checks', () => {
         assert.equal(combinedStatus([check('critical'), check('critical', id)]), 'maintenance');
         assert.equal(combinedStatus([check('passing', id)]), 'passing');
     }
-    assert.equal(combinedStatus([check('critical', 'my_node_maintenance')]), 'critical');
+    for (const id of ['my_node_maintenance', '_node_maintenance_job', '_service_maintenance']) {
+        assert.equal(combinedStatus([check('critical', id)]), 'critical');
+    }
 });
 
 test('a failure is more urgent than maintenance, and an unknown status than passing', () => {

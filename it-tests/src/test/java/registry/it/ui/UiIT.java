@@ -424,7 +424,7 @@ final class UiIT {
         browser.awaitText("h2", "lb1");
         browser.awaitTrue("document.querySelector('section a[href=\"http://lb1/stats\"]') !== null");
         browser.awaitTrue("document.querySelectorAll('main section').length === 4");
-        open("#/services/steady");
+        open("#/services/Steady");
         browser.awaitText(".backend", "1 of 1 instance up");
         send("DELETE", "/v1/kv/registry-haproxy/?recurse", "");
         send("PUT", "/v1/session/destroy/" + session, "");

@@ -11,6 +11,7 @@ import {
 import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';
 import {combinedStatus, urgency} from '../lib/status.js';
+import {serviceKey} from '../lib/summary.js';
 import {confirmed} from '../lib/summary.js';
 import {DocsLink} from './docs.js';
 import {Notice, Section} from './page.js';
@@ -41,7 +42,7 @@ export function describeServerState(state, reason) {
  */
 export function Traffic({service, entries}) {
     const diagrams = haproxyReports().flatMap(report => report.services
-        .filter(backend => backend.service === service)
+        .filter(backend => serviceKey(backend.service) === serviceKey(service))
         .map(backend => html`
             <${BackendTraffic} key=${`${report.key} ${backend.key}`} report=${report}
                 backend=${backend} entries=${backend.datacenter ? [] : entries}/>`));

@@ -20,7 +20,8 @@ const STATUS_BY_HEALTH_STATE = {
     unknown: 'unknown',
 };
 
-export const isMaintenanceCheck = checkId => /^_(node|service)_maintenance/.test(checkId);
+export const isMaintenanceCheck = checkId =>
+    /^(_node_maintenance$|_service_maintenance:)/.test(checkId);
 
 /** The catalog accepts any string as a status. An unknown one counts as a warning. */
 export const countedAs = status => ['passing', 'critical'].includes(status) ? status : 'warning';
