@@ -95,12 +95,7 @@ final class StateRecorder {
             events.put(health.name(), event);
             HealthChange recorded = evaluation.history().state(health.name());
             if (!health.state().jsonValue().equals(recorded == null ? HEALTHY.jsonValue() : recorded.to())) {
-                changes.add(new StateChange(
-                        health.name(),
-                        health.state().jsonValue(),
-                        isCause(event, health, recorded) && event.isBefore(now) ? event : now,
-                        HealthChange.firstLine(service.reason()),
-                        service.code()));
+                changes.add(stateOf(service, isCause(event, health, recorded) && event.isBefore(now) ? event : now));
             }
         }
         seenEvents = events;
@@ -114,6 +109,16 @@ final class StateRecorder {
             }
         }
         return changes;
+    }
+
+    private static StateChange stateOf(ServiceEvaluator.Service service, Instant time) {
+        ServiceState health = service.health();
+        return new StateChange(
+                health.name(),
+                health.state().jsonValue(),
+                time,
+                HealthChange.firstLine(service.reason()),
+                service.code());
     }
 
     private static boolean isWorse(String recorded, HealthSummary.State other) {
@@ -151,8 +156,7 @@ final class StateRecorder {
             propose(problem.services().stream()
                     .map(name -> evaluation.services().get(Keys.fold(name)))
                     .filter(service -> service != null && service.health().instances() == 0)
-                    .map(service -> service.health().name())
-                    .map(name -> new StateChange(name, "", now, "dismissed", Code.DISMISSED))
+                    .flatMap(service -> dismissal(service, evaluation.history(), now))
                     .toList());
         }
         if (problem.subject() != Subject.SERVICE) {
@@ -161,6 +165,16 @@ final class StateRecorder {
                     .filter(each -> each.status() != LoadBalancer.Status.REPORTING)
                     .forEach(each -> delete(each.pair()));
         }
+    }
+
+    /** The history ignores a repeated entry, so a second dismissal must follow the problem that it ends. */
+    private static Stream<StateChange> dismissal(ServiceEvaluator.Service service, HistoryIndex history, Instant now) {
+        String name = service.health().name();
+        var dismissal = new StateChange(name, "", now, "dismissed", Code.DISMISSED);
+        HealthChange recorded = history.state(name);
+        return recorded != null && recorded.code() == Code.DISMISSED
+                ? Stream.of(stateOf(service, now), dismissal)
+                : Stream.of(dismissal);
     }
 
     private void propose(List<StateChange> changes) {

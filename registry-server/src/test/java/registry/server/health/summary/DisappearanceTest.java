@@ -148,6 +148,18 @@ class DisappearanceTest {
     }
 
     @Test
+    void dismissesSecondDisappearanceBeforeItIsRecorded() {
+        for (int i = 0; i < 2; i++) {
+            register("a", "db", "passing");
+            removeNode("a");
+
+            dismiss("node:a");
+
+            assertThat(problems()).isEmpty();
+        }
+    }
+
+    @Test
     void evaluationInProgressDoesNotUndoDismissal() {
         register("a", "db", "passing");
         removeNode("a");
