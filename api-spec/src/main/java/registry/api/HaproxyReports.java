@@ -39,10 +39,13 @@ public record HaproxyReports(List<Entry> decoded, List<String> skippedKeys) {
     private static final Comparator<KvPair> PRIORITY =
             Comparator.comparing((KvPair pair) -> pair.session() == null).thenComparingLong(KvPair::createIndex);
 
-    /** Decodes the reports that fit in {@code maxBytes}. Ignores values that are not reports. */
+    /**
+     * Decodes the reports that fit in {@code maxBytes}. Ignores values that are not reports, and keys that have never
+     * been locked. A controller always locks its key, so these are copies, for example from another cluster's KV store.
+     */
     public static HaproxyReports of(Collection<KvPair> pairs, long maxBytes) {
         var queue = new PriorityQueue<>(PRIORITY);
-        queue.addAll(pairs);
+        pairs.stream().filter(pair -> pair.lockIndex() > 0).forEach(queue::add);
         List<Entry> decoded = new ArrayList<>();
         List<String> skippedKeys = new ArrayList<>();
         long remainingBytes = maxBytes;

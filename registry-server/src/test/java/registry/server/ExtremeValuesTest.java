@@ -44,6 +44,7 @@ import registry.api.Session;
 import registry.api.Txn;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
+import registry.common.task.Clock;
 import registry.common.task.VirtualClock;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
@@ -55,16 +56,19 @@ import registry.rpc.ServerRequest;
 import registry.rpc.WriteContext;
 import registry.server.authmethod.AuthMethod;
 import registry.server.authmethod.BindingRule;
+import registry.server.catalog.CatalogOp;
 import registry.server.config.AclConfig;
 import registry.server.dedup.RejectOp;
 import registry.server.feature.CommandType;
 import registry.server.fsm.Features;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
+import registry.server.kv.KvOp;
 import registry.server.members.AgentNodeEndpoint;
 import registry.server.preparedquery.QueryEndpoint;
 import registry.server.raft.StateMachine;
 import registry.server.rpc.ServerRoute;
+import registry.server.session.SessionOp;
 import registry.server.snapshot.RestoreOp;
 import registry.server.snapshot.SnapshotEndpoint;
 import registry.server.state.Op;
@@ -409,8 +413,15 @@ class ExtremeValuesTest {
     private void writeHaproxyReport() throws Exception {
         json.setExtremeRate(json.pick(EXTREME_RATES));
         String report = json.object(HaproxyReport.class, RecordComponent::getName);
-        var write = new KvWrite(KvWrite.Verb.SET, "registry-haproxy/a", report.getBytes(UTF_8), 0, 0, null);
-        test.server.call(TestServer.request(write).with(Credential.ServerAuthority.INSTANCE));
+        var log = new LogProposer(test.consensus, (Fsm) test.consensus.applier(), Clock.SYSTEM);
+        byte[] node = "{\"Node\": \"lb\", \"Address\": \"x\"}".getBytes(UTF_8);
+        log.propose(new CatalogOp.Register(Json.read(node, CatalogRegistration.class)));
+        String session = "%08x".formatted(test.state().index()) + UUID.substring(8);
+        log.propose(new SessionOp.Create(new Session(session, "", "lb", 0, "release", "", List.of(), null, 0, 0), 0));
+        for (var verb : List.of(KvWrite.Verb.LOCK, KvWrite.Verb.UNLOCK)) {
+            var write = new KvWrite(verb, "registry-haproxy/a", report.getBytes(UTF_8), 0, 0, session);
+            assertThat(log.propose(new KvOp.Write(write))).isTrue();
+        }
     }
 
     /**

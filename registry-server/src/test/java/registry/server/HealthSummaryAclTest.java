@@ -15,6 +15,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.KvWrite;
+import registry.api.Session;
 import registry.common.identity.MembershipView;
 import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
@@ -177,13 +179,10 @@ class HealthSummaryAclTest {
         String report = """
                 {"node": "node2", "reportedAt": "%s", "stopped": true, "serving": true}
                 """.formatted(Instant.now().minusSeconds(600));
-        TestServer.write(
-                test.server,
-                ServerRequest.of(
-                                TestRoutes.named("PUT /v1/kv/"),
-                                new Credential.Token(PermissionProbes.ALL),
-                                "registry-haproxy/node2/data")
-                        .withBody(report.getBytes(StandardCharsets.UTF_8)));
+        TestServer admin = test.as(PermissionProbes.ALL);
+        String session = admin.createSession(new Session("", "", "node2", 0, "release", "", List.of(), null, 0, 0));
+        byte[] value = report.getBytes(StandardCharsets.UTF_8);
+        admin.kv(new KvWrite(KvWrite.Verb.LOCK, "registry-haproxy/node2/data", value, 0, 0, session));
 
         String listed = "\"Nodes\":[\"node2\"]";
         assertThat(summary("")).contains(listed);

@@ -411,12 +411,13 @@ final class UiIT {
     /** The UI must tolerate malformed reports, because any client with write access to the KV prefix can store one. */
     @Test
     void toleratesMalformedHaproxyReports() throws Exception {
-        agent.put("/v1/kv/registry-haproxy/bad/text", "no json");
-        agent.put("/v1/kv/registry-haproxy/bad/null", "null");
-        agent.put("/v1/kv/registry-haproxy/bad/types", """
+        String session = agent.putJson("/v1/session/create", "{}").path("ID").asText();
+        agent.put("/v1/kv/registry-haproxy/copied/x", "{}");
+        agent.put("/v1/kv/registry-haproxy/bad/text?acquire=" + session, "no json");
+        agent.put("/v1/kv/registry-haproxy/bad/null?acquire=" + session, "null");
+        agent.put("/v1/kv/registry-haproxy/bad/types?acquire=" + session, """
                 {"node": {}, "reportedAt": "x", "services": [null, {"service": "steady", "failedPercent": "1", "differences": 7}], "expiringCertificates": [1]}
                 """);
-        String session = send("PUT", "/v1/session/create", "").body().replaceAll("(?s).*\"ID\": *\"([^\"]+).*", "$1");
         agent.put("/v1/kv/registry-haproxy/lb1/x?acquire=" + session, """
                 {"node": "lb1", "inSync": true, "statsPage": "http://lb1/stats", "services": [{"service": "steady", "instances": 1, "up": 1}]}
                 """);

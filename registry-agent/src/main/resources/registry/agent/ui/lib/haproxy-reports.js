@@ -104,8 +104,10 @@ export function haproxyReports() {
     const pairs = query(HAPROXY_REPORTS).data ?? [];
     if (!parsedReports.has(pairs)) {
         const remaining = {values: MAX_VALUES};
-        // As on the servers, running load balancers come first, and then older keys.
+        // As on the servers, running load balancers come first, and then older keys. A key that
+        // has never been locked is a copy, for example from another cluster.
         const reports = pairs
+            .filter(pair => pair.LockIndex > 0)
             .toSorted((a, b) => !a.Session - !b.Session || a.CreateIndex - b.CreateIndex)
             .slice(0, MAX_REPORTS)
             .map(pair => parseReport(pair, remaining));

@@ -27,12 +27,17 @@ export const haproxyPage = {
     watches: () => [HAPROXY_REPORTS],
     View: ({search}) => html`
         <${PageHeader} title="HAProxy" docs="concepts/haproxy.md"/>
-        <${ListResult} result=${query(HAPROXY_REPORTS)} items="HAProxy reports" resource="key"
+        <${ListResult} result=${reportsResult()} items="HAProxy reports" resource="key"
             name=${REPORT_PREFIX} empty=${html`<${NoReports}/>`}>
-            ${() => haproxyReports().map(report =>
+            ${reports => reports.map(report =>
                 html`<${Report} key=${report.key} report=${report} search=${search}/>`)}
         <//>`,
 };
+
+function reportsResult() {
+    const result = query(HAPROXY_REPORTS);
+    return {...result, data: result.data && haproxyReports()};
+}
 
 const NoReports = () => html`
     <p>No HAProxy has reported its status. Run registry-haproxy next to each HAProxy.</p>

@@ -285,6 +285,34 @@ class DisappearanceTest {
     }
 
     @Test
+    void ignoresAndKeepsReportsThatWereCopiedFromAnotherCluster() {
+        test.put("registry-haproxy/lb/x", """
+                {"node":"lb","serving":true,"reportedAt":"%s","services":[{"service":"web","up":1}]}
+                """.formatted(now()));
+        test.put("registry-haproxy/lb/huge", "{\"services\":[" + "{},".repeat(170_000) + "{}]}");
+
+        record();
+
+        assertThat(problems()).isEmpty();
+        assertThat(history("web")).isEmpty();
+        assertThat(KvTable.list(test.state(), "registry-haproxy/")).hasSize(2);
+    }
+
+    @Test
+    void dismissesOnlyTheProblemWithTheGivenName() {
+        for (String node : List.of("i", "ı")) {
+            register(node, "db-" + (int) node.charAt(0), "passing");
+            removeNode(node);
+        }
+
+        dismiss("node:ı");
+
+        assertThat(summary().problems()).map(Problem::id).containsExactly("node:i");
+        dismiss("node:I");
+        assertThat(problems()).isEmpty();
+    }
+
+    @Test
     void restartOfRegistryHaproxyIsNotAProblem() {
         register("a", "web", "passing");
         publish("lb", "\"stopped\":true,\"serving\":true,", false);
@@ -540,9 +568,10 @@ class DisappearanceTest {
                 {"node":"%s",%s"inSync":true,"reportedAt":"%s","services":%s}
                 """.formatted(node, fields, now(), backends);
         test.put(key, report);
-        if (isLocked) {
-            String session = test.createSession(new Session("", "", node, 0, "release", "", List.of(), null, 0, 0));
-            test.kv(new KvWrite(KvWrite.Verb.LOCK, key, report.getBytes(UTF_8), 0, 0, session));
+        String session = test.createSession(new Session("", "", node, 0, "release", "", List.of(), null, 0, 0));
+        test.kv(new KvWrite(KvWrite.Verb.LOCK, key, report.getBytes(UTF_8), 0, 0, session));
+        if (!isLocked) {
+            test.kv(new KvWrite(KvWrite.Verb.UNLOCK, key, report.getBytes(UTF_8), 0, 0, session));
         }
     }
 }

@@ -113,10 +113,11 @@ class HealthEvaluatorTest {
                 "dismissible=true"
             })
     void advisesStepThatNeedsLeaderOnlyWithLeader(String step) {
-        register("web@a=passing a=critical b=flapping c=maintenance db@d=maintenance");
+        register("web@a=passing");
+        publish("{\"services\":[" + "{},".repeat(170_000) + "{}]}");
+        register("a=critical b=flapping c=maintenance db@d=maintenance");
         register("mail@gone=passing gone=passing");
         test.deregister("{\"Node\": \"gone\"}");
-        test.put("registry-haproxy/a/huge", "{\"services\":[" + "{},".repeat(170_000) + "{}]}");
         var members = new FakeMembers();
         String rejection = ErrorTexts.NAME_RESERVED + ". Run: registry force-leave replaced";
         members.put(
@@ -398,6 +399,7 @@ class HealthEvaluatorTest {
                     _node_maintenance | To end maintenance, run on a: registry maint -disable
                     _service_maintenance:x'; y | To end maintenance, run on a: registry maint -disable -service='x'\\''; y'
                     serfHealth | Check the agent's log on a. With systemd: journalctl -u registry -u consul. To remove the node permanently, stop its host, keep it stopped, and run: registry force-leave a
+                    _service_maintenance: | ``
                     http | ``
                     """)
     void suggestsRemediationForFailingCheck(String check, String remediation) {
@@ -405,6 +407,46 @@ class HealthEvaluatorTest {
                 {"Node": "a", "Address": "x", "Checks": [{"CheckID": "%s", "Status": "critical", "Interval": "10s"}]}
                 """.formatted(check));
         assertThat(advice(summary().problems().getFirst())).isEqualTo(remediation);
+    }
+
+    /**
+     * Each row gives the maintenance, a further check, and whether the summary names that check instead of advising.
+     */
+    @ParameterizedTest
+    @CsvSource({
+        "web@a=maintenance, web@a=critical, true",
+        "a=maintenance, web@a=critical, true",
+        "web@a=maintenance, web@a=warning, false",
+        "a=maintenance, web@a=warning, false",
+        "web@a=maintenance, db@a=critical, false"
+    })
+    void namesCriticalCheckOfInstanceInMaintenance(String maintenance, String check, boolean isNamed) {
+        register("web@a=passing web@b=passing db@b=passing " + maintenance);
+        Problem before = summary().problems().getFirst();
+
+        register(check);
+
+        Problem after = summary().problems().getLast();
+        assertThat(after.withCauses(before.causes()).withAdvice(before.advice()))
+                .usingRecursiveComparison()
+                .ignoringFields("since")
+                .isEqualTo(before);
+        assertThat(webState().state()).isEqualTo(HealthSummary.State.MAINTENANCE);
+        assertThat(advice(after).contains("maint -disable")).isEqualTo(!isNamed);
+        for (List<HealthSummary.Cause> causes :
+                List.of(after.causes(), webState().causes())) {
+            assertThat(causes).anyMatch(cause -> cause.output().equals("new disk"));
+            assertThat(causes.stream().anyMatch(cause -> cause.checkId().equals("check:web")))
+                    .isEqualTo(isNamed);
+        }
+    }
+
+    @Test
+    void namesCriticalCheckAmongManyInstancesInMaintenance() {
+        register("web@a=maintenance web@a=critical");
+        IntStream.range(0, ServiceState.MAX_CAUSES).forEach(i -> register("web@n" + i + "=maintenance"));
+
+        assertThat(webState().causes()).anyMatch(cause -> cause.checkId().equals("check:web"));
     }
 
     @Test
@@ -612,20 +654,24 @@ class HealthEvaluatorTest {
     }
 
     private String problemAfterReport(String problem, String services) {
-        String report = "{\"node\":\"lb\",%s\"services\":[%s]}".formatted(problem, services);
-        if (session.isEmpty()) {
-            session = test.createSession(new Session("", "", "a", 0, "delete", "", List.of(), null, 0, 0));
-        }
-        test.kv(new KvWrite(KvWrite.Verb.LOCK, "registry-haproxy/lb/x", report.getBytes(UTF_8), 0, 0, session));
+        publish("{\"node\":\"lb\",%s\"services\":[%s]}".formatted(problem, services));
         HealthSummary summary = summary();
         return summary.problems().isEmpty()
                 ? summary.message()
                 : messages(summary).getFirst();
     }
 
+    private void publish(String report) {
+        if (session.isEmpty()) {
+            session = test.createSession(new Session("", "", "a", 0, "delete", "", List.of(), null, 0, 0));
+        }
+        test.kv(new KvWrite(KvWrite.Verb.LOCK, "registry-haproxy/lb/x", report.getBytes(UTF_8), 0, 0, session));
+    }
+
     @Test
     void ignoresValueThatIsNotAReport() {
-        test.put("registry-haproxy/lb/x", "not JSON");
+        register("a=passing");
+        publish("not JSON");
         assertThat(summary().message()).isEqualTo("No services are registered");
     }
 

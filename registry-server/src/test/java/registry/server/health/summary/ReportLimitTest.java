@@ -65,8 +65,9 @@ final class ReportLimitTest {
 
     @Test
     void skippedReportIsAProblemAndHidesNoOtherReport() {
-        String huge = "{\"node\":\"x\",\"services\":[" + "{},".repeat(170_000) + "{}]}";
-        test.put("registry-haproxy/a/huge", huge);
+        ObjectNode huge = report("x");
+        IntStream.range(0, 170_000).forEach(_ -> huge.withArray("services").addObject());
+        store("a/huge", huge, false);
         store("lb", report("lb").put("problem", "broken"), true);
 
         assertThat(summary().problems()).extracting(Problem::title).contains(SKIPPED, "HAProxy on lb has a problem");
@@ -167,10 +168,10 @@ final class ReportLimitTest {
             test.register("{\"Node\":\"a\",\"Address\":\"10.0.0.1\",\"Service\":{\"Service\":\"web\"}}");
             session = test.createSession(new Session("", "", "a", 0, "release", "", List.of(), null, 0, 0));
         }
-        var verb = isLocked ? KvWrite.Verb.LOCK : KvWrite.Verb.SET;
-        assertThat(test.kv(new KvWrite(
-                        verb, HaproxyReport.KV_PREFIX + key, Json.write(report), 0, 0, isLocked ? session : null)))
-                .isTrue();
+        for (var verb : isLocked ? List.of(KvWrite.Verb.LOCK) : List.of(KvWrite.Verb.LOCK, KvWrite.Verb.UNLOCK)) {
+            assertThat(test.kv(new KvWrite(verb, HaproxyReport.KV_PREFIX + key, Json.write(report), 0, 0, session)))
+                    .isTrue();
+        }
     }
 
     private List<KvPair> pairs() {
