@@ -20,6 +20,7 @@ import registry.cli.terminal.GracefulShutdown;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
+import registry.common.os.ShellWords;
 import registry.common.task.Clock;
 import registry.server.health.summary.RejectedRegistrations;
 
@@ -105,7 +106,9 @@ final class ConfirmedMaintenance {
             try {
                 change(instance, shutdown);
             } catch (CommandException | InterruptedException e) {
-                throw withNote(e, "To see the state of the service, run: registry why " + instance.name());
+                throw withNote(
+                        e,
+                        "To see the state of the service, run: registry why " + ShellWords.argument(instance.name()));
             }
         }
     }
@@ -117,7 +120,9 @@ final class ConfirmedMaintenance {
                 throw failure(
                         "the %s is already in maintenance: %s\nWhen that work is complete, run: registry maint -disable%s"
                                 .formatted(
-                                        isNode ? "node" : "instance", check.notes(), isNode ? "" : " -service=" + id));
+                                        isNode ? "node" : "instance",
+                                        check.notes(),
+                                        isNode ? "" : " -service=" + ShellWords.quote(id)));
             }
         }
     }
@@ -210,7 +215,10 @@ final class ConfirmedMaintenance {
             return "Maintenance is " + describe(!enable) + " again on the agent.";
         } catch (CommandException e) {
             return "%s\nThe change may still be in effect. To undo it, run: registry maint %s -service=%s"
-                    .formatted(e.text(), enable ? "-disable" : "-enable -reason='" + reason + "'", id);
+                    .formatted(
+                            e.text(),
+                            enable ? "-disable" : "-enable -reason=" + ShellWords.quote(reason),
+                            ShellWords.quote(id));
         }
     }
 
