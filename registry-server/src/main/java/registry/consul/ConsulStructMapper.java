@@ -8,10 +8,12 @@ import java.util.List;
 import java.util.stream.Stream;
 import registry.api.CatalogRegistration;
 import registry.api.KvPair;
+import registry.api.PreparedQuery;
 import registry.api.Session;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.server.session.SessionEndpoint;
+import registry.server.state.Keys;
 
 /** Converts the Go structs in Consul's rows and commands to the registry's records. */
 final class ConsulStructMapper {
@@ -47,6 +49,12 @@ final class ConsulStructMapper {
             pair = pair.withoutValue();
         }
         return "".equals(pair.session()) ? pair.released(pair.modifyIndex()) : pair;
+    }
+
+    /** Converts a prepared query. Consul stores its ID in the case that the last update used. */
+    static PreparedQuery query(JsonNode row) throws JsonProcessingException {
+        PreparedQuery query = record(row, PreparedQuery.class);
+        return query.withId(Keys.fold(query.id()));
     }
 
     /**

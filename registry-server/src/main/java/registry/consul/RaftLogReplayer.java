@@ -207,9 +207,9 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     }
 
     private static Op<?> query(JsonNode request) throws IOException {
-        PreparedQuery query = ConsulStructMapper.record(request.path("Query"), PreparedQuery.class);
+        PreparedQuery query = ConsulStructMapper.query(request.path("Query"));
         return switch (request.path("Op").asText()) {
-            case "delete" -> new QueryOp.Delete(Keys.fold(query.id()));
+            case "delete" -> new QueryOp.Delete(query.id());
             case "update" -> new QueryOp.Update(query);
             default -> new QueryOp.Create(query);
         };

@@ -12,7 +12,6 @@ import registry.api.CatalogRegistration;
 import registry.api.HealthCheck;
 import registry.api.KvPair;
 import registry.api.Node;
-import registry.api.PreparedQuery;
 import registry.api.Session;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.IndexKeys;
@@ -65,8 +64,7 @@ final class SnapshotImporter {
                     KvPair tombstone = ConsulStructMapper.pair(row);
                     state.put(KvTable.TOMBSTONES, new Tombstone(tombstone.key(), tombstone.modifyIndex(), 0));
                 }
-                case PREPARED_QUERY ->
-                    state.put(QueryTable.QUERIES, ConsulStructMapper.record(row, PreparedQuery.class));
+                case PREPARED_QUERY -> state.put(QueryTable.QUERIES, ConsulStructMapper.query(row));
                 case ACL_TOKEN, ACL_POLICY, ACL_ROLE ->
                     tokens.add(AclImporter.rows(MessageType.of(type), List.of(row)));
                 case ACL_AUTH_METHOD -> tokens.add(AuthMethodImporter.methods(List.of(row), skipped));

@@ -225,7 +225,12 @@ class RaftLogReplayerTest {
         replay(
                 MessageType.PREPARED_QUERY,
                 Map.of("Op", "create", "Query", Map.of("ID", "q", "Service", Map.of("Service", "web"))));
-        assertThat(replayer.state().table(QueryTable.QUERIES).rows()).hasSize(1);
+        replay(
+                MessageType.PREPARED_QUERY,
+                Map.of("Op", "update", "Query", Map.of("ID", "Q", "Service", Map.of("Service", "api"))));
+        assertThat(replayer.state().table(QueryTable.QUERIES).rows().values())
+                .extracting(query -> query.id() + " " + query.service().service())
+                .containsExactly("q api");
         replay(MessageType.PREPARED_QUERY, Map.of("Op", "delete", "Query", Map.of("ID", "Q")));
 
         State state = replayer.state();
