@@ -363,7 +363,7 @@ public final class AclRequestParser {
      * such as a name.
      */
     public static String idToDelete(ServerRequest request, String kind) {
-        if (!Keys.isUuid(request.name())) {
+        if (!Keys.isUuid(request.name(kind + " ID"))) {
             throw ApiException.rejected(
                     "Cannot delete %s \"%s\": expected its ID. A UUID must be 36 characters, with only hexadecimal digits and hyphens",
                     kind, request.name());

@@ -156,6 +156,13 @@ class AclLifecycleTest {
         assertThatThrownBy(() -> send(request, body)).hasMessageContaining(error);
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"policy", "role", "binding-rule"})
+    void deletionWithoutIdIsBadRequest(String kind) {
+        assertThatThrownBy(() -> test.as(ROOT).write("DELETE /v1/acl/" + kind + "/", "", ""))
+                .hasMessageEndingWith("Missing %s ID", kind.replace('-', ' '));
+    }
+
     /** A response includes the names of linked objects, so their changes must end its query. */
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
