@@ -209,9 +209,12 @@ public record AclEndpoint(
     }
 
     private static boolean isLocal(State state, TableDef<?> table, String id, Supplier<AclOp<?>> change) {
-        return id.isEmpty()
-                ? change.get() instanceof AclOp.CreateToken(AclToken token, var _) && token.local()
-                : ReplicatedAclTable.isLocal(state, table, Keys.fold(id));
+        if (id.isEmpty()) {
+            return change.get() instanceof AclOp.CreateToken(AclToken token, var _) && token.local();
+        }
+        // The primary cannot reject a SecretID in place of an AccessorID if the token is local.
+        return ReplicatedAclTable.isLocal(state, table, Keys.fold(id))
+                || (table.equals(AclTables.TOKENS) && AclRequestParser.isSecretId(state, id));
     }
 
     /** Proposes a command and returns the stored object, or {@code true} for a deletion. */

@@ -225,11 +225,16 @@ public final class AclRequestParser {
             if (callerToken != null && AclTables.key(callerToken).equals(accessorId)) {
                 throw ApiException.rejected("Deletion of the request's authorization token is not permitted");
             }
-            if (AclTables.token(state, accessorId) == null && AclTables.isSecretInUse(state, request.name())) {
+            if (isSecretId(state, request.name())) {
                 throw ApiException.rejected("Cannot delete a token by its SecretID; specify its AccessorID");
             }
             return new AclOp.DeleteTokens(List.of(accessorId));
         };
+    }
+
+    /** Returns whether {@code id} is the SecretID of a token, and the AccessorID of none. */
+    static boolean isSecretId(State state, String id) {
+        return AclTables.token(state, Keys.fold(id)) == null && AclTables.isSecretInUse(state, id);
     }
 
     /** Returns the command that creates a token with the same grants and expiration time as {@code source}. */

@@ -193,6 +193,22 @@ final class AclReplicatorTest {
     }
 
     @Test
+    void rejectsDeletionBySecretInSecondary() {
+        createPolicy(primary, ROOT, "app", RULES);
+        startReplication();
+        await().until(() -> mayRead(ROOT));
+
+        for (boolean local : List.of(true, false)) {
+            JsonNode token = createToken(secondary, ROOT, "app", local);
+            String secret = token.path("SecretID").asText();
+            assertThatThrownBy(() -> write(secondary, ROOT, "DELETE /v1/acl/token/", secret, ""))
+                    .hasMessageContaining("specify its AccessorID");
+            deleteToken(secondary, token);
+            await().until(() -> !mayRead(secret));
+        }
+    }
+
+    @Test
     void bootstrapNeedsResetFileAfterReplicationIsDisabled() throws Exception {
         startReplication();
         await().until(() -> mayRead(ROOT));
