@@ -141,7 +141,7 @@ public enum AclKind {
                     ? flags.isOn(options.getFirst()) || options.stream().skip(1).noneMatch(flags::isGiven)
                     : merges;
             if (kept) {
-                field.getValue().forEach(body.withArray(field.getKey())::add);
+                keepEntries(field.getValue(), body.withArray(field.getKey()));
             }
         });
         if ((merges || this == TOKEN) && !TemplatedPolicies.replacesExisting(flags)) {
@@ -160,6 +160,19 @@ public enum AclKind {
         if (this == TOKEN) {
             body.put("Local", decode(existing, AclToken.class).local());
         }
+    }
+
+    /**
+     * Appends the existing entries that the flags do not specify again. A service identity is recognized by its name
+     * alone, so that an update can restrict its datacenters.
+     */
+    private static void keepEntries(JsonNode existing, ArrayNode updated) {
+        List<JsonNode> given = updated.valueStream().map(AclKind::entryKey).toList();
+        existing.valueStream().filter(entry -> !given.contains(entryKey(entry))).forEach(updated::add);
+    }
+
+    private static JsonNode entryKey(JsonNode entry) {
+        return entry.has("ServiceName") ? entry.get("ServiceName") : entry;
     }
 
     /** Returns the full ID of the object that the flags select by ID, unique ID prefix or name. */

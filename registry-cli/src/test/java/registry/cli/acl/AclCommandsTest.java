@@ -1,14 +1,17 @@
 package registry.cli.acl;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.json.Json;
 import registry.cli.CommandLine;
 
 class AclCommandsTest {
@@ -269,5 +272,45 @@ class AclCommandsTest {
         assertThat(line.run("acl", "set-agent-token", "agent", "s").out())
                 .isEqualTo("ACL token \"agent\" set successfully\n");
         assertThat(line.requests()).containsExactly("PUT /v1/agent/token/agent {\"Token\":\"s\"}");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    role  | -service-identity=web:dc2                           | web:dc2 db:
+                    token | -service-identity=web:dc2 -merge-service-identities | web:dc2 db:
+                    token | -append-service-identity=web:dc2                    | web:dc2 db:
+                    token | -append-service-identity=db                         | db: web: web:dc1
+                    token | -service-identity=web:dc2                           | web:dc2
+                    role  | -service-identity=api                               | api: web: db: web:dc1
+                    """)
+    void updateReplacesServiceIdentityOfSameName(String kind, String flags, String expected) {
+        JsonNode body = update(kind, flags, """
+                {"ServiceIdentities": [{"ServiceName": "web"}, {"ServiceName": "db"},
+                                       {"ServiceName": "web", "Datacenters": ["dc1"]}]}
+                """);
+
+        assertThat(body.path("ServiceIdentities"))
+                .map(each -> each.path("ServiceName").asText() + ":"
+                        + each.at("/Datacenters/0").asText())
+                .containsExactly(expected.split(" "));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"n1:dc1, 1", "n1:dc2, 2"})
+    void updateDoesNotRepeatNodeIdentity(String identity, int count) {
+        assertThat(update("token", "-append-node-identity=" + identity, TOKEN).path("NodeIdentities"))
+                .hasSize(count);
+    }
+
+    /** Runs an update of an existing object, and returns the body of its request. */
+    private JsonNode update(String kind, String flags, String existing) {
+        String path = "/v1/acl/%s/%s".formatted(kind, ID);
+        line.on("GET " + path, 200, existing).on("PUT " + path, 200, existing);
+
+        var result =
+                line.run("acl %s update -id=%s %s".formatted(kind, ID, flags).split(" "));
+
+        assertThat(result.code()).as(result.err()).isZero();
+        return Json.tree(line.requests().getLast().split(" ", 3)[2].getBytes(UTF_8));
     }
 }
