@@ -130,7 +130,7 @@ public final class AclCommands {
     public static void replication(Flags flags, Terminal terminal, AgentConnection agent) {
         String errorPrefix = "Error querying ACL replication";
         String path = "/v1/acl/replication";
-        if (flags.isGiven("accept")) {
+        if (flags.isOn("accept")) {
             agent.call(errorPrefix, "PUT", path, new UrlQuery());
             terminal.println("Replication will resume from the current state of the source datacenter.");
             return;

@@ -313,4 +313,12 @@ class AclCommandsTest {
         assertThat(result.code()).as(result.err()).isZero();
         return Json.tree(line.requests().getLast().split(" ", 3)[2].getBytes(UTF_8));
     }
+
+    @ParameterizedTest
+    @CsvSource({"-accept, PUT", "-accept=false, GET", "-accept -accept=0, GET"})
+    void resumesReplicationOnlyIfAcceptIsOn(String flags, String method) {
+        line.run(("acl replication " + flags).split(" "));
+
+        assertThat(line.requests()).containsExactly(method + " /v1/acl/replication");
+    }
 }
