@@ -6,7 +6,7 @@ import java.io.IOException;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Tests which words {@code kv put} treats as flags, and which it stores. */
+/** Tests which words {@code kv put} treats as flags, and which flags it accepts together. */
 class KvPutFlagsTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
@@ -35,6 +35,37 @@ class KvPutFlagsTest {
         try (var line = new CommandLine()) {
             assertThat(line.run(("kv put " + args).split(" ")).code()).isEqualTo(code);
             assertThat(line.requests()).isEmpty();
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    -cas -modify-index=1 -acquire -session=s | only one of -cas, -acquire and -release
+                    -cas -release -session=s                 | only one of -cas, -acquire and -release
+                    -acquire -release -session=s             | only one of -cas, -acquire and -release
+                    -modify-index=1                          | -modify-index without -cas
+                    """)
+    void writesNothingIfConditionWouldBeDropped(String flags, String error) throws IOException {
+        try (var line = new CommandLine()) {
+            var result = line.run(("kv put " + flags + " k v").split(" "));
+
+            assertThat(result.code()).isOne();
+            assertThat(result.err()).contains(error);
+            assertThat(line.requests()).isEmpty();
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    -cas=false -acquire -session=s      | ?acquire=s
+                    -acquire=false -release -session=s  | ?release=s
+                    -cas -modify-index=1 -release=false | ?cas=1
+                    -cas=false -modify-index=1          | ''
+                    -modify-index=0                     | ''
+                    """)
+    void ignoresConditionThatIsTurnedOff(String flags, String query) throws IOException {
+        try (var line = new CommandLine().on("PUT /v1/kv/k" + query, 200, "true")) {
+            assertThat(line.run(("kv put " + flags + " k v").split(" ")).code()).isZero();
         }
     }
 }

@@ -121,8 +121,15 @@ public final class KvCommands {
             throw new CommandException(
                     "Error! Too many arguments (expected 1 or 2, got %d)".formatted(arguments.size()));
         }
+        boolean cas = flags.isOn("cas");
         boolean acquire = flags.isOn("acquire");
-        boolean release = flags.isOn("release") && !acquire;
+        boolean release = flags.isOn("release");
+        if ((cas && (acquire || release)) || (acquire && release)) {
+            throw new CommandException("Error! Specify only one of -cas, -acquire and -release");
+        }
+        if (!flags.isGiven("cas") && !flags.get("modify-index", "0").equals("0")) {
+            throw new CommandException("Cannot specify -modify-index without -cas!");
+        }
         String session = flags.get("session");
         if ((acquire || release) && session.isEmpty()) {
             throw new CommandException("Error! Missing -session (required with -acquire and -release)");
@@ -135,9 +142,8 @@ public final class KvCommands {
                 throw new CommandException("Error! Cannot base 64 decode data: " + e.getMessage());
             }
         }
-        boolean cas = flags.isOn("cas");
         var urlQuery = new UrlQuery()
-                .addIf(cas && !acquire && !release, "cas", flags.get("modify-index", "0"))
+                .addIf(cas, "cas", flags.get("modify-index", "0"))
                 .addIf(acquire, "acquire", session)
                 .addIf(release, "release", session)
                 .addIf(!flags.get("flags", "0").equals("0"), "flags", flags.get("flags"));
