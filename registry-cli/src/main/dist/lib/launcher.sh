@@ -98,7 +98,9 @@ set_heap() {
 # Runs a command as a child process, forwards signals to it, and exits with its status. PID 1 of a container inherits
 # orphaned processes. A waiting shell reaps them, whereas the JVM would leave zombies.
 run_as_child() {
-    "$@" <&0 &
+    # Dash gives a background command /dev/null as input before it applies redirections, so copy the input first.
+    { command exec 9<&0; } 2>/dev/null || exec 9</dev/null
+    "$@" <&9 9<&- &
     _registry_child=$!
     for _registry_signal in HUP INT QUIT TERM USR1; do
         # shellcheck disable=SC2064

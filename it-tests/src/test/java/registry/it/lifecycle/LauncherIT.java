@@ -174,21 +174,31 @@ class LauncherIT {
     @Test
     @Tag("jvm")
     void reapsOrphansWhenRunningAsPid1() throws Exception {
-        Path java = Files.writeString(dir.resolve("java"), ORPHANS);
+        assertThat(runAsPid1(ORPHANS, "exec \"$@\" agent")).isEqualTo(new Result(7, "ended\n", ""));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = ';', textBlock = """
+                    printf value | "$@" kv put key - ; value
+                    "$@" kv put key - <&-            ; ''
+                    """)
+    @Tag("jvm")
+    void passesStandardInputOnWhenRunningAsPid1(String command, String input) throws Exception {
+        assertThat(runAsPid1("#!/bin/sh\ncat\n", command)).isEqualTo(new Result(0, input, ""));
+    }
+
+    /** Runs a shell command in which {@code "$@"} starts the launcher as PID 1, with a script in place of Java. */
+    private Result runAsPid1(String script, String command) throws Exception {
+        Path java = Files.writeString(dir.resolve("java"), script);
         assertThat(java.toFile().setExecutable(true)).isTrue();
-        List<String> unshare = List.of("unshare", "-r", "--pid", "--fork", "--kill-child", "--mount-proc");
-        boolean canUnshare = start(
-                                Map.of(),
-                                Stream.concat(unshare.stream(), Stream.of("true"))
-                                        .toList())
-                        .code()
-                == 0;
-        assumeTrue(canUnshare, "PID namespaces are not available");
+        String unshare = "unshare -r --pid --fork --kill-child --mount-proc";
+        assumeTrue(
+                start(Map.of(), List.of("sh", "-c", unshare + " true")).code() == 0,
+                "PID namespaces are not available");
         String registry = HOME.resolve("bin/registry").toString();
-        Result result = start(
+        return start(
                 Map.of("REGISTRY_JAVA", java.toString()),
-                Stream.concat(unshare.stream(), Stream.of(registry, "agent")).toList());
-        assertThat(result).isEqualTo(new Result(7, "ended\n", ""));
+                List.of("sh", "-c", "set -- " + unshare + " \"$0\"; " + command, registry));
     }
 
     @Test
