@@ -1,5 +1,6 @@
 package registry.cli;
 
+import registry.common.cli.StandardOutput;
 import registry.common.os.HostEnvironment;
 
 /**
@@ -11,9 +12,10 @@ final class AotTrainingMain {
 
     /** Splits each argument at spaces and runs it as a command line. */
     public static void main(String[] lines) {
-        // Main.main also sets the process name, and calls System.exit after a failure. Repeat both here to add the
-        // classes that they load to the AOT cache.
+        // Main.main also sets the process name, replaces System.out, and calls System.exit after a failure. Repeat
+        // these steps here to add the classes that they load to the AOT cache.
         HostEnvironment.setProcessName(Main.class);
+        StandardOutput.install();
         for (String line : lines) {
             Main.run(line.split(" ", -1));
         }

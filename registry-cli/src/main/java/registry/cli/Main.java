@@ -45,6 +45,7 @@ import registry.cli.tls.TlsCommands;
 import registry.cli.watch.WatchCommand;
 import registry.common.cli.CommandSpecs;
 import registry.common.cli.Flags;
+import registry.common.cli.StandardOutput;
 import registry.common.client.UrlQuery;
 import registry.common.os.AsyncLogStream;
 import registry.common.os.DurableFiles;
@@ -221,6 +222,8 @@ public final class Main {
                 System.setProperty("jdk.virtualThreadScheduler.parallelism", "2");
             }
             AsyncLogStream.replaceStandardOutputs(AgentLog::logDroppedLines);
+        } else {
+            StandardOutput.install();
         }
         int code = run(args);
         // System.exit opens every jar to search for a logger. Returning is cheaper, and also runs the shutdown hooks.
@@ -254,19 +257,25 @@ public final class Main {
                 environment,
                 Boolean.getBoolean("registry.stdout.tty"),
                 Boolean.getBoolean("registry.stderr.tty"));
-        int code = new Main(terminal, System.getProperty("registry.command", "registry")).run(List.of(args));
-        System.out.flush();
-        return code;
+        return new Main(terminal, System.getProperty("registry.command", "registry")).run(List.of(args));
     }
 
     /** Runs the subcommand named by {@code args} and returns the exit code. */
     int run(List<String> args) {
+        int code = dispatch(args);
+        Optional<String> outputError = StandardOutput.errorOf(terminal.out());
+        outputError.ifPresent(terminal::printError);
+        return code == 0 && outputError.isPresent() ? 1 : code;
+    }
+
+    private int dispatch(List<String> args) {
         String first = args.isEmpty() ? "" : args.getFirst();
         if (HELP.contains(first)) {
             return printHelp(args);
         }
         if (first.equals("help") && args.size() > 1) {
-            return run(Stream.concat(args.stream().skip(1), Stream.of("-h")).toList());
+            return dispatch(
+                    Stream.concat(args.stream().skip(1), Stream.of("-h")).toList());
         }
         if (VERSION.contains(first)) {
             return run("version", List.of());

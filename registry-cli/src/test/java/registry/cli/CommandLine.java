@@ -138,15 +138,14 @@ public final class CommandLine implements AutoCloseable {
     }
 
     Result runWith(InputStream input, String... args) {
+        return runWith(input, new PrintStream(out, true, StandardCharsets.UTF_8), args);
+    }
+
+    Result runWith(InputStream input, PrintStream output, String... args) {
         out.reset();
         err.reset();
         var terminal = new Terminal(
-                input,
-                new PrintStream(out, true, StandardCharsets.UTF_8),
-                new PrintStream(err, true, StandardCharsets.UTF_8),
-                environment,
-                isOutTty,
-                isErrTty);
+                input, output, new PrintStream(err, true, StandardCharsets.UTF_8), environment, isOutTty, isErrTty);
         int code = new Main(terminal, "consul").run(List.of(args));
         return new Result(code, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
     }

@@ -4,9 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.io.FileOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.channels.Channels;
+import java.nio.channels.Pipe;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AutoClose;
@@ -18,6 +23,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
 import registry.cli.terminal.Progress;
 import registry.cli.terminal.Terminal;
+import registry.common.cli.StandardOutput;
 
 /** Tests color, progress and JSON output, and the exit codes of {@code why}. */
 class OutputTest {
@@ -206,5 +212,25 @@ class OutputTest {
                                         .toString())
                         .path("Supported"))
                 .hasSize(1);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"kv export, 1", "kv get k, 0", "kv get -recurse k, 0", "monitor, 0", "-help, 0"})
+    void failsOnFullDiskButOnlyExportFailsIfReaderHasExited(String command, int codeWithoutReader) throws IOException {
+        String pairs = "[{\"Key\": \"k\", \"Value\": \"dg==\"}]";
+        for (String path : List.of("kv/?recurse=", "kv/k", "kv/k?recurse=", "agent/monitor?loglevel=INFO")) {
+            line.on("GET /v1/" + path, 200, pairs);
+        }
+        Pipe pipe = Pipe.open();
+        pipe.source().close();
+
+        try (var full = new StandardOutput(new FileOutputStream("/dev/full"));
+                var unread = new StandardOutput(Channels.newOutputStream(pipe.sink()))) {
+            var onFullDisk = line.runWith(InputStream.nullInputStream(), full, command.split(" "));
+            assertThat(onFullDisk.code()).isOne();
+            assertThat(onFullDisk.err()).isEqualTo("Error writing to standard output: No space left on device\n");
+            assertThat(line.runWith(InputStream.nullInputStream(), unread, command.split(" ")))
+                    .isEqualTo(new CommandLine.Result(codeWithoutReader, "", ""));
+        }
     }
 }

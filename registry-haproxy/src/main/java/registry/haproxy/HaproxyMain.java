@@ -6,10 +6,12 @@ import java.nio.file.Path;
 import java.security.Security;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.cli.CommandSpecs;
 import registry.common.cli.Flags;
+import registry.common.cli.StandardOutput;
 import registry.common.os.AsyncLogStream;
 import registry.common.os.DurableFiles;
 import registry.common.os.HostEnvironment;
@@ -50,8 +52,13 @@ public final class HaproxyMain {
         if (args.length > 0 && args[0].equals("run")) {
             AsyncLogStream.replaceStandardOutputs(lines -> LoggerFactory.getLogger(HaproxyMain.class)
                     .warn("dropped log lines because the output was blocked: count={}", lines));
+        } else {
+            StandardOutput.install();
         }
-        System.exit(execute(args));
+        int code = execute(args);
+        Optional<String> outputError = StandardOutput.errorOf(System.out);
+        outputError.ifPresent(System.err::println);
+        System.exit(code == 0 && outputError.isPresent() ? EXIT_FAILURE : code);
     }
 
     public static int execute(String... args) {

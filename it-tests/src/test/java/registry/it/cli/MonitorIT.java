@@ -2,6 +2,7 @@ package registry.it.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -81,6 +82,19 @@ final class MonitorIT {
             assertThat(Launcher.awaitExit(monitor, WAIT_TIMEOUT))
                     .as("status after SIGTERM")
                     .isZero();
+        } finally {
+            monitor.destroyForcibly();
+        }
+    }
+
+    @Test
+    @ExtendWith(SharedAgentExtension.class)
+    void exitsAfterItsReader(AgentProcess agent) throws Exception {
+        Process monitor = monitor(agent, "-log-level=debug");
+        try {
+            monitor.getInputStream().close();
+            await().until(() -> agent.get("/v1/status/leader").isOk() && !monitor.isAlive());
+            assertThat(monitor.exitValue()).isZero();
         } finally {
             monitor.destroyForcibly();
         }

@@ -276,6 +276,15 @@ class LauncherIT {
                 .allMatch(name -> name.matches("_registry_\\w+|REGISTRY_JAVA_OPTS"));
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"registry version", "registry keygen", "registry-haproxy check -schema"})
+    void failsIfOutputCannotBeWritten(String command) throws Exception {
+        Result result = start(Map.of(), List.of("sh", "-c", "\"$0\"/bin/" + command + " >/dev/full", HOME.toString()));
+
+        assertThat(result.code()).isOne();
+        assertThat(result.err()).isNotEmpty();
+    }
+
     @Test
     void printsVersionWithoutJava() throws Exception {
         assertThat(run(HOME, Map.of("REGISTRY_JAVA", "/bin/false"), "version").out())

@@ -3,8 +3,7 @@ package registry.cli.agent;
 import static registry.cli.client.AgentConnection.decode;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import java.io.PrintStream;
-import java.nio.charset.StandardCharsets;
+import java.io.FilterOutputStream;
 import java.util.Map;
 import java.util.Optional;
 import registry.api.HealthCheck;
@@ -48,8 +47,16 @@ public final class LocalAgentCommands {
         var urlQuery = new UrlQuery()
                 .add("loglevel", flags.get("log-level", "INFO"))
                 .addIf(flags.isOn("log-json"), "logjson", "");
-        // Flush automatically so that each log line appears immediately.
-        var out = new PrintStream(terminal.out(), true, StandardCharsets.UTF_8);
+        var out = new FilterOutputStream(terminal.out()) {
+            @Override
+            public void write(byte[] bytes, int offset, int length) {
+                terminal.out().write(bytes, offset, length);
+                if (terminal.out().checkError()) {
+                    // Main reports the failure, unless the reader of a pipe has exited.
+                    throw new CommandException("", 0);
+                }
+            }
+        };
         StopSignals.exitSuccessfully();
         agent.follow("Error starting monitor", "/v1/agent/monitor", urlQuery, out);
         terminal.printError("The agent closed the log stream. Check whether it is still running.");

@@ -7,6 +7,7 @@ package registry.common.os;
 public enum SystemError {
     ADDRESS_IN_USE("Address already in use"),
     ADDRESS_NOT_AVAILABLE("Cannot assign requested address"),
+    BROKEN_PIPE("Broken pipe"),
     CONNECTION_REFUSED("Connection refused"),
     CONNECTION_RESET("Connection reset"),
     /** The expiry of the timeout that was passed to {@code Socket.connect}. */

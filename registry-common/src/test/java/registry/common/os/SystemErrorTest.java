@@ -11,6 +11,8 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.channels.Pipe;
 import java.nio.file.Path;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.io.TempDir;
@@ -40,6 +42,7 @@ class SystemErrorTest {
             case ADDRESS_IN_USE -> SystemErrorTest::bindTwice;
             // This address is reserved for documentation (RFC 5737).
             case ADDRESS_NOT_AVAILABLE -> () -> new ServerSocket(0, 1, InetAddress.ofLiteral("203.0.113.77")).close();
+            case BROKEN_PIPE -> SystemErrorTest::writeWithoutReader;
             case CONNECTION_REFUSED -> SystemErrorTest::connectWithoutListener;
             case CONNECTION_RESET -> SystemErrorTest::readFromAbortedConnection;
             case CONNECT_TIMEOUT -> SystemErrorTest::overflowListenBacklog;
@@ -54,6 +57,14 @@ class SystemErrorTest {
     private static void bindTwice() throws IOException {
         try (var first = new ServerSocket(0, 1, LOOPBACK)) {
             new ServerSocket(first.getLocalPort(), 1, LOOPBACK).close();
+        }
+    }
+
+    private static void writeWithoutReader() throws IOException {
+        Pipe pipe = Pipe.open();
+        pipe.source().close();
+        try (var sink = pipe.sink()) {
+            sink.write(ByteBuffer.allocate(1));
         }
     }
 
