@@ -104,6 +104,13 @@ class MainTest {
     }
 
     @Test
+    void registersMetadataWithEmptyValue() throws IOException {
+        line.run("services", "register", write("a.hcl", "service { name = \"web\" meta { canary = \"\" } }"));
+
+        assertThat(line.requests().getFirst()).contains("\"Meta\":{\"canary\":\"\"}");
+    }
+
+    @Test
     void writesEveryByteOfValueToPipe() {
         byte[] value = new byte[256];
         for (int i = 0; i < value.length; i++) {

@@ -1,6 +1,7 @@
 package registry.cli.catalog;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonInclude.Include;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -22,8 +23,10 @@ import registry.common.net.IpAddresses;
 
 /** The {@code registry services} subcommands. */
 public final class ServicesCommands {
-    private static final ObjectMapper NON_EMPTY_MAPPER =
-            Json.mapper().copy().setDefaultPropertyInclusion(JsonInclude.Include.NON_EMPTY);
+    /** Omits empty fields, but keeps the empty values of a map. */
+    private static final ObjectMapper NON_EMPTY_MAPPER = Json.mapper()
+            .copy()
+            .setDefaultPropertyInclusion(JsonInclude.Value.construct(Include.NON_EMPTY, Include.ALWAYS));
 
     private static final Pattern TAGGED_ADDRESS = Pattern.compile("([^=]+)=(.+):([0-9]{1,5})");
 
