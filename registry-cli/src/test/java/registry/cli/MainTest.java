@@ -22,6 +22,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
 import registry.cli.agent.AgentCommand;
 import registry.common.cli.Flags;
+import registry.server.rpc.FieldLimits;
 
 /**
  * Tests the output and exit codes of CLI commands against a stub agent. The comparison with the recorded output of
@@ -400,6 +401,16 @@ class MainTest {
     void escapesKeysLikeGo() {
         line.on("PUT /v1/kv/a%20b/%C3%A4%3F%25+=", 200, "true");
         check(line.run("kv", "put", "a b/ä?%+="), 0, "Success! Data written to: a b/ä?%+=\n", "");
+    }
+
+    @Test
+    void lockShortensDefaultSessionName() {
+        line.run("lock", "job", "echo " + "x".repeat(2 * FieldLimits.MAX_NAME_LENGTH));
+
+        byte[] body = line.requests().getFirst().split(" ", 3)[2].getBytes(StandardCharsets.UTF_8);
+        assertThat(Json.tree(body).path("Name").asText())
+                .startsWith("Consul lock for 'echo x")
+                .hasSize(FieldLimits.MAX_NAME_LENGTH);
     }
 
     // Usage errors.

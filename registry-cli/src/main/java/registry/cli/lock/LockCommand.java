@@ -12,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
+import registry.api.json.Strings;
 import registry.cli.client.AgentConnection;
 import registry.cli.kv.KvCommands;
 import registry.cli.terminal.CommandException;
@@ -21,6 +22,7 @@ import registry.common.cli.Flags;
 import registry.common.os.HostEnvironment;
 import registry.common.os.ProcessTrees;
 import registry.common.task.Clock;
+import registry.server.rpc.FieldLimits;
 
 /**
  * The {@code registry lock} command, which runs a child process while holding a lock. The behavior follows Consul
@@ -77,7 +79,8 @@ public final class LockCommand {
         String keyPrefix = KvCommands.withTrailingSlash(prefix);
         List<String> args = flags.arguments().subList(1, flags.arguments().size());
         String line = String.join(" ", args);
-        String name = flags.get("name", "Consul lock for '%s' at '%s'".formatted(line, prefix));
+        String defaultName = "Consul lock for '%s' at '%s'".formatted(line, prefix);
+        String name = flags.get("name", Strings.truncate(defaultName, FieldLimits.MAX_NAME_LENGTH));
         boolean shell = !flags.isGiven("shell") || flags.isOn("shell");
         ProcessBuilder child = child(shell ? inWaitingShell(line) : args, flags.isOn("pass-stdin"));
         printVerbose(
