@@ -206,6 +206,14 @@ class MainTest {
                 .isEqualToIgnoringWhitespace(instances);
     }
 
+    @ParameterizedTest
+    @CsvSource({"failed, 0", "fail, 0", "ail, 0", "'', 0", "^ail, 2", "alive, 2"})
+    void membersSearchesStatusForExpression(String expression, int code) {
+        line.on("GET /v1/agent/members?segment=_all", 200, "[{\"Name\":\"n1\",\"Status\":4}]");
+
+        assertThat(line.run("members", "-status=" + expression).code()).isEqualTo(code);
+    }
+
     // Version and agent startup.
 
     @Test

@@ -43,7 +43,7 @@ public final class MemberCommands {
         List<JsonNode> foundJson = new ArrayList<>();
         for (JsonNode json : agent.getJson("Error retrieving members", "/v1/agent/members", urlQuery)) {
             Member member = decode(json, Member.class);
-            if (status.matcher(status(member)).matches()) {
+            if (status.matcher(status(member)).find()) {
                 found.add(member);
                 foundJson.add(json);
             }
