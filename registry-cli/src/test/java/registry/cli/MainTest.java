@@ -542,6 +542,50 @@ class MainTest {
 
     // Connection settings.
 
+    /** Each token names its source. An empty string stands for an empty file or value. */
+    @ParameterizedTest
+    @CsvSource({
+        "flag-file, flag, variable-file, flag-file",
+        "         , flag, variable-file, flag",
+        "         ,     , variable-file, variable-file",
+        "         , ''  , variable-file, variable-file",
+        "''       , flag, variable-file, flag",
+        "''       ,     , variable-file, variable",
+        "         ,     , ''           , variable"
+    })
+    void choosesTokenLikeConsul(String flagFile, String flag, String variableFile, String expected) throws IOException {
+        line.variable("CONSUL_HTTP_TOKEN", "variable")
+                .variable("CONSUL_HTTP_TOKEN_FILE", write("a", variableFile + "\n"));
+        var args = new ArrayList<>(List.of("kv", "get", "k"));
+        if (flagFile != null) {
+            args.add("-token-file=" + write("b", flagFile));
+        }
+        if (flag != null) {
+            args.add("-token=" + flag);
+        }
+
+        line.run(args.toArray(String[]::new));
+
+        assertThat(line.header("X-consul-token")).isEqualTo(expected);
+    }
+
+    @Test
+    void loginCreatesTokenFileThatEnvironmentNames() throws IOException {
+        Path sink = directory.resolve("token");
+        line.variable("CONSUL_HTTP_TOKEN_FILE", sink.toString()).on("POST /v1/acl/login", 200, "{\"SecretID\":\"s\"}");
+
+        check(
+                line.run(
+                        "login",
+                        "-method=m",
+                        "-bearer-token-file=" + write("jwt", "a.b.c"),
+                        "-token-sink-file=" + sink),
+                0,
+                "",
+                "");
+        assertThat(sink).hasContent("s");
+    }
+
     @Test
     void honorsConsulEnvironmentVariables() throws IOException {
         line.on("GET /v1/kv/x", 200, pairs("x", 0, "v")).on("GET /v1/kv/x?dc=dc2&stale=", 200, pairs("x", 0, "v"));

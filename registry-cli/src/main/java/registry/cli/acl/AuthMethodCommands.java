@@ -126,6 +126,8 @@ public final class AuthMethodCommands {
         Path sink = Path.of(require(flags, "token-sink-file"));
         String jwt = terminal.text("@" + require(flags, "bearer-token-file")).strip();
         byte[] body = Json.write(Map.of("AuthMethod", method, "BearerToken", jwt, "Meta", pairs(flags, "meta")));
+        // The token file may be the sink, which does not exist before the first login.
+        agent.omitToken();
         Response response = agent.call("Error logging in", "POST", "/v1/acl/login", new UrlQuery(), body);
         DurableFiles.replace(
                 sink, decode(response.body(), AclToken.class).secretId().getBytes(UTF_8));

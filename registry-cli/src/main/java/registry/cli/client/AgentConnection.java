@@ -60,6 +60,7 @@ public final class AgentConnection implements AutoCloseable {
     private final Terminal terminal;
     private @Nullable RegistryClient client;
     private boolean isAnonymous;
+    private boolean omitsToken;
 
     /** Creates a connection. It reads no files and sends no requests until it is first used. */
     public AgentConnection(Flags flags, Terminal terminal) {
@@ -79,6 +80,11 @@ public final class AgentConnection implements AutoCloseable {
         return client;
     }
 
+    /** Ignores the token's flags and variables. Call this before the first request. */
+    public void omitToken() {
+        omitsToken = true;
+    }
+
     private RegistryClient connect() {
         for (String option : List.of("namespace", "partition")) {
             String variable = "CONSUL_" + option.toUpperCase(Locale.ROOT);
@@ -89,7 +95,7 @@ public final class AgentConnection implements AutoCloseable {
             }
         }
         var headers = new TreeMap<String, String>();
-        String token = token();
+        String token = omitsToken ? "" : token();
         if (!token.isEmpty()) {
             headers.put("X-Consul-Token", token);
         }
@@ -104,15 +110,13 @@ public final class AgentConnection implements AutoCloseable {
     }
 
     private String token() {
-        if (!flags.get("token").isEmpty()) {
-            return flags.get("token");
-        }
-        String file = setting("token-file", "CONSUL_HTTP_TOKEN_FILE");
-        if (file.isEmpty()) {
-            return terminal.variable("CONSUL_HTTP_TOKEN");
-        }
+        String file = flags.get("token").isEmpty()
+                ? setting("token-file", "CONSUL_HTTP_TOKEN_FILE")
+                : flags.get("token-file");
         try {
-            return Files.readString(Path.of(file)).strip();
+            String content =
+                    file.isEmpty() ? "" : Files.readString(Path.of(file)).strip();
+            return content.isEmpty() ? setting("token", "CONSUL_HTTP_TOKEN") : content;
         } catch (IOException e) {
             throw new CommandException(
                     "%s: error loading token file %s: %s".formatted(CONNECT_FAILED, file, DurableFiles.reason(e)));
