@@ -49,11 +49,12 @@ public final class SnapshotCommands {
     private static final String SAVE_FAILED = "Error saving snapshot";
     private static final String RESTORE_FAILED = "Error restoring snapshot";
     private static final String IMPORT_FAILED = "Error importing";
+    private static final List<String> SUFFIX_NAMES = List.of("version", "dc", "node", "status");
 
     private SnapshotCommands() {}
 
     public static void save(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
-        Path file = withSuffixes(file(flags), flags, agent);
+        Path file = withSuffixes(file(flags), flags, terminal, agent);
         String format = flags.get("format", "registry");
         if (!format.equals("registry") && !format.equals("consul")) {
             throw new CommandException("Invalid -format \"%s\", expected registry or consul".formatted(format));
@@ -86,17 +87,27 @@ public final class SnapshotCommands {
     }
 
     /** Inserts the values that {@code -append-filename} names before the file's extension. */
-    private static Path withSuffixes(Path file, Flags flags, AgentConnection agent) {
-        if (flags.get("append-filename").isEmpty()) {
-            return file;
-        }
+    private static Path withSuffixes(Path file, Flags flags, Terminal terminal, AgentConnection agent) {
         List<String> names = List.of(flags.get("append-filename").split(",", -1));
+        for (String name : names) {
+            if (!name.isEmpty() && !SUFFIX_NAMES.contains(name)) {
+                terminal.printError("Warning: ignoring \"%s\" in -append-filename, expected one of %s"
+                        .formatted(name, String.join(", ", SUFFIX_NAMES)));
+            }
+        }
         String suffix = names.contains("version") ? "-" + ConsulVersion.TEXT : "";
-        if (names.contains("dc")) {
-            suffix += "-"
-                    + agent.getJson(SAVE_FAILED, "/v1/agent/self")
-                            .at("/Config/Datacenter")
-                            .asText();
+        if (names.contains("dc") || names.contains("node") || names.contains("status")) {
+            JsonNode self = agent.getJson(SAVE_FAILED, "/v1/agent/self");
+            if (names.contains("dc")) {
+                suffix += "-" + self.at("/Config/Datacenter").asText();
+            }
+            if (names.contains("node")) {
+                suffix += "-" + self.at("/Config/NodeName").asText();
+            }
+            JsonNode isLeader = self.at("/Stats/consul/leader");
+            if (names.contains("status") && !isLeader.isMissingNode()) {
+                suffix += isLeader.asBoolean() ? "-leader" : "-follower";
+            }
         }
         return Path.of(file.toString().replaceFirst("(\\.[^./]*)?$", Matcher.quoteReplacement(suffix) + "$0"));
     }
