@@ -44,7 +44,7 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
             // The name constraints extension, as specified in RFC 5280, section 4.2.1.10.
             var permitted = new ByteArrayOutputStream();
             for (String domain : domains) {
-                permitted.writeBytes(der(0x30, der(0x82, domain.getBytes(StandardCharsets.US_ASCII))));
+                permitted.writeBytes(der(0x30, dnsName(domain)));
             }
             extensions.add("2.5.29.30:critical="
                     + HexFormat.of().formatHex(der(0x30, der(0xa0, permitted.toByteArray()))));
@@ -80,7 +80,7 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
             throws GeneralSecurityException, IOException, InterruptedException {
         var alternatives = new ByteArrayOutputStream();
         for (String name : names) {
-            alternatives.writeBytes(der(0x82, name.getBytes(StandardCharsets.US_ASCII)));
+            alternatives.writeBytes(dnsName(name));
         }
         for (String address : addresses) {
             alternatives.writeBytes(der(0x87, InetAddress.getByName(address).getAddress()));
@@ -96,6 +96,14 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
                 // Set subjectAltName by its OID to bypass keytool's validation. Datacenter names
                 // may contain underscores, and keytool rejects underscores in DNS names.
                 "2.5.29.17=" + HexFormat.of().formatHex(der(0x30, alternatives.toByteArray())));
+    }
+
+    private static byte[] dnsName(String name) throws IOException {
+        if (!StandardCharsets.US_ASCII.newEncoder().canEncode(name)) {
+            throw new IOException(
+                    "invalid DNS name \"%s\": expected ASCII, such as the name's xn-- form".formatted(name));
+        }
+        return der(0x82, name.getBytes(StandardCharsets.US_ASCII));
     }
 
     private static byte[] der(int tag, byte[] value) {

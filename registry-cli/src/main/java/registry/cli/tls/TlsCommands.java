@@ -48,7 +48,7 @@ public record TlsCommands(Path directory) {
         String domain = flags.get("domain", "consul");
         var permitted = new ArrayList<String>();
         if (flags.isOn("name-constraint")) {
-            permitted.addAll(flags.all("additional-name-constraint"));
+            permitted.addAll(nonBlank(flags, "additional-name-constraint"));
             permitted.addAll(List.of(domain, "localhost"));
         }
         String prefix = domain + "-agent-ca";
@@ -73,7 +73,7 @@ public record TlsCommands(Path directory) {
             throw CommandException.usageError("Please provide either -server, -client, or -cli");
         }
         Kind kind = kinds.getFirst();
-        if (flags.isGiven("node") && kind != Kind.SERVER) {
+        if (!flags.get("node").isEmpty() && kind != Kind.SERVER) {
             throw new CommandException("-node requires -server");
         }
         Duration days = days(flags, "365");
@@ -87,7 +87,7 @@ public record TlsCommands(Path directory) {
                 throw new CommandException("Error reading CA: " + file + ": " + reason);
             }
         }
-        List<String> addresses = new ArrayList<>(flags.all("additional-ipaddress"));
+        List<String> addresses = new ArrayList<>(nonBlank(flags, "additional-ipaddress"));
         for (String address : addresses) {
             if (!IpAddresses.isIp(address)) {
                 throw new CommandException("-additional-ipaddress: \"%s\" is not an IP address".formatted(address));
@@ -96,10 +96,10 @@ public record TlsCommands(Path directory) {
         addresses.add("127.0.0.1");
         List<String> names = new ArrayList<>();
         names.add("%s.%s.%s".formatted(kind.word, datacenter, domain));
-        if (flags.isGiven("node")) {
+        if (!flags.get("node").isEmpty()) {
             names.add(flags.get("node") + "." + names.getFirst());
         }
-        names.addAll(flags.all("additional-dnsname"));
+        names.addAll(nonBlank(flags, "additional-dnsname"));
         names.add("localhost");
         var authority = CertificateAuthority.read(certificate, key, directory);
         terminal.println("==> Using " + certificate + " and " + key);
@@ -107,6 +107,13 @@ public record TlsCommands(Path directory) {
                 freePrefix("%s-%s-%s-".formatted(datacenter, kind.word, domain)),
                 authority.issue(names, addresses, kind.uses, days),
                 terminal);
+    }
+
+    private static List<String> nonBlank(Flags flags, String name) {
+        return flags.all(name).stream()
+                .map(String::strip)
+                .filter(value -> !value.isEmpty())
+                .toList();
     }
 
     private static void requireNoArguments(Flags flags) {

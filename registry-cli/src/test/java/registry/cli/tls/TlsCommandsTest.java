@@ -84,13 +84,19 @@ class TlsCommandsTest {
 
     @Test
     void createsCaWithNameAndConstraints() throws Exception {
-        ca("-domain=d", "-common-name=Our, \"own\" CA", "-name-constraint", "-additional-name-constraint=e");
+        ca(
+                "-domain=d",
+                "-common-name=Our, \"own\" CA",
+                "-name-constraint",
+                "-additional-name-constraint=e",
+                "-additional-name-constraint=");
 
         X509Certificate authority = read("d-agent-ca.pem");
         assertThat(authority.getSubjectX500Principal().getName()).startsWith("CN=Our\\, \\\"own\\\" CA,");
         assertThat(authority.getCriticalExtensionOIDs()).contains("2.5.29.30");
         assertThat(authority.toString())
-                .containsSubsequence("Permitted", "DNSName: e", "DNSName: d", "DNSName: localhost");
+                .containsSubsequence("Permitted", "DNSName: e", "DNSName: d", "DNSName: localhost")
+                .containsPattern("(?s)Permitted(?!.*DNSName: \\s)");
     }
 
     @Test
@@ -150,6 +156,22 @@ class TlsCommandsTest {
         assertThat(read("west-client-consul-1.pem").getSerialNumber()).isNotEqualTo(client.getSerialNumber());
         cert("-cli");
         assertThat(read("dc1-cli-consul-0.pem").getExtendedKeyUsage()).containsExactly(CLIENT_AUTH);
+    }
+
+    @Test
+    void skipsEmptyNamesAndTrimsOthers() throws Exception {
+        cert(
+                "-client",
+                "-dc=blank",
+                "-node=",
+                "-additional-dnsname=",
+                "-additional-dnsname= web ",
+                "-additional-ipaddress=",
+                "-additional-ipaddress= 10.0.0.1 ");
+
+        assertThat(read("blank-client-consul-0.pem").getSubjectAlternativeNames())
+                .map(name -> name.get(1).toString())
+                .containsExactlyInAnyOrder("client.blank.consul", "web", "localhost", "10.0.0.1", "127.0.0.1");
     }
 
     @Test
@@ -221,6 +243,8 @@ class TlsCommandsTest {
         assertThatThrownBy(() -> cert("-client", "-node", "x")).hasMessage("-node requires -server");
         assertThatThrownBy(() -> cert("-client", "-additional-ipaddress", "web"))
                 .hasMessageContaining("is not an IP address");
+        assertThatThrownBy(() -> cert("-client", "-dc=idn", "-additional-dnsname=bücher.example"))
+                .hasMessageContaining("\"bücher.example\": expected ASCII");
         assertThatThrownBy(() -> cert("-client", "-days", "0")).hasMessageContaining("-days");
     }
 }
