@@ -71,6 +71,7 @@ class BackgroundWorkTest {
             // The terminal, signals and standard input
             "GracefulShutdown",
             "Progress",
+            "TerminatingHandler",
             "TestClusterCommand",
             "TestCommandReader");
 

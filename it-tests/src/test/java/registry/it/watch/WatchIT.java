@@ -93,6 +93,28 @@ final class WatchIT {
                 .isZero();
     }
 
+    @ParameterizedTest
+    @CsvSource({"-keep-running=false", "-keep-running"})
+    void terminatesRunningHandlerAndStartsNoOtherWhenStopped(String flag) throws Exception {
+        Path seen = directory.resolve("seen");
+        Path handler = script(
+                "trap 'echo stopped >>%1$s; exit 1' TERM; sleep 600 & echo started >>%1$s; wait".formatted(seen));
+        Process watch = watch(flag, "-type=key", "-key=watched/key", handler.toString());
+        await().untilAsserted(() -> assertThat(lines(seen)).containsExactly("started"));
+        List<ProcessHandle> descendants = watch.descendants().toList();
+        try {
+            agent.put("/v1/kv/watched/key", "pending");
+
+            watch.toHandle().destroy();
+
+            assertThat(Launcher.awaitExit(watch, WAIT_TIMEOUT)).isZero();
+            assertThat(lines(seen)).containsExactly("started", "stopped");
+            assertThat(log()).isEmpty();
+        } finally {
+            descendants.forEach(ProcessHandle::destroyForcibly);
+        }
+    }
+
     @Test
     void eventHandlerReceivesEmptyListAndThenOnlyNewEvents() throws Exception {
         Path seen = directory.resolve("seen");

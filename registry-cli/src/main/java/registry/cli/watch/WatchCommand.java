@@ -10,7 +10,6 @@ import java.util.Optional;
 import java.util.function.BiConsumer;
 import registry.agent.config.WatchDefinition;
 import registry.agent.watch.HealthWatch;
-import registry.agent.watch.ScriptWatchHandler;
 import registry.agent.watch.WatchHandler;
 import registry.agent.watch.WatchLoop;
 import registry.api.compat.GoBool;
@@ -91,11 +90,9 @@ public final class WatchCommand {
     private static WatchHandler script(Flags flags, Terminal terminal, boolean isHealth) {
         List<String> child = flags.arguments();
         boolean shell = !flags.isGiven("shell") || flags.isOn("shell");
-        return new ScriptWatchHandler(
+        return new TerminatingHandler(
                 shell ? terminal.inShell(String.join(" ", child)) : child,
-                /* output= */ null,
-                isHealth ? HealthWatch.SCRIPT_TIMEOUT : null,
-                _ -> {});
+                isHealth ? HealthWatch.SCRIPT_TIMEOUT : null);
     }
 
     private static WatchHandler reportingFailures(WatchHandler handler, Flags flags, Terminal terminal) {
