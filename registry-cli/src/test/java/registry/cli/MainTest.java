@@ -399,6 +399,36 @@ class MainTest {
         check(line.run("kv", "get", "/cli/a"), 0, "v1\n", "");
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "kv get app//key, app/key",
+        "kv get //key, key",
+        "kv get -recurse app/./, app/",
+        "kv export app/old/../, app/",
+        "kv put app//key v, app/key",
+        "kv delete -recurse app//, app/",
+        "lock locks//job true, locks/job/",
+        "lock -n=2 ./job true, job/",
+        "watch -type=key -key=app//key, app/key",
+        "watch -type=keyprefix -prefix=/app// true, app/"
+    })
+    void namesNormalizedKeyBeforeAnyRequest(String command, String normalized) {
+        var result = line.run(command.split(" "));
+
+        assertThat(result.code()).isOne();
+        assertThat(result.err()).contains("The normalized key is \"" + normalized + "\".");
+        assertThat(line.requests()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"app/", ".env", "app/.lock", "a..b/...", "app./b"})
+    void acceptsKeyWithDotsInItsSegments(String key) {
+        assertThat(line.on("PUT /v1/kv/" + key, 200, "true")
+                        .run("kv", "put", key)
+                        .code())
+                .isZero();
+    }
+
     @Test
     void putAcquiresLock() {
         line.on("PUT /v1/kv/l?acquire=s", 200, "true");

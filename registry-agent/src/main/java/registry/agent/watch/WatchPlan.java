@@ -88,6 +88,11 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) 
             // The key does not exist, or no key has the prefix.
             return NullNode.getInstance();
         }
+        if (response.status() == 301) {
+            String location = response.header("Location").orElse("").split("\\?", 2)[0];
+            throw new IOException(
+                    "the watched name has an empty, \".\" or \"..\" segment; its normalized path is " + location);
+        }
         if (response.status() != 200) {
             throw new IOException("Unexpected response code: %d (%s)".formatted(response.status(), response.text()));
         }

@@ -106,6 +106,15 @@ class WatchLoopTest {
     }
 
     @Test
+    void namesNormalizedKeyIfAgentRedirects() {
+        var plan = WatchPlan.of(watch("{\"type\": \"keyprefix\", \"prefix\": \"a//b\"}"));
+        var redirect =
+                new RegistryClient.Response(301, new byte[0], Map.of("Location", List.of("/v1/kv/a/b?recurse=")));
+
+        assertThatThrownBy(() -> plan.result(redirect)).hasMessageEndingWith("normalized path is /v1/kv/a/b");
+    }
+
+    @Test
     void handlesFirstResultAndEachChange() throws InterruptedException {
         agent.set(3, 200, "{\"web\":[]}");
         run("{\"type\": \"services\"}");

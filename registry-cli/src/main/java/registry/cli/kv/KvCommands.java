@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import registry.agent.http.route.UrlCodec;
 import registry.api.KvPair;
 import registry.api.compat.GoBase64;
 import registry.api.json.Json;
@@ -303,8 +304,24 @@ public final class KvCommands {
         return prefix.isEmpty() || prefix.endsWith("/") ? prefix : prefix + "/";
     }
 
+    /** Returns the API path of a {@linkplain #requireNormalized normalized} key. */
     public static String path(String key) {
-        return UrlQuery.path("/v1/kv/", key);
+        return UrlQuery.path("/v1/kv/", requireNormalized(key));
+    }
+
+    /**
+     * Returns a key or prefix unchanged.
+     *
+     * @throws CommandException if the agent would redirect its path to that of another key
+     */
+    public static String requireNormalized(String key) {
+        String normalized = UrlCodec.clean("/" + key).substring(1);
+        if (!normalized.equals(key)) {
+            throw new CommandException(
+                    "Error! Key \"%s\" has an empty, \".\" or \"..\" segment. The normalized key is \"%s\"."
+                            .formatted(key, normalized));
+        }
+        return key;
     }
 
     /** Returns the value of an entry. A null value is returned as an empty array. */

@@ -76,7 +76,7 @@ public final class LockCommand {
         int retries = flags.number("monitor-retry", 0, 3);
         Duration timeout = flags.duration(flags.isGiven("timeout") ? "timeout" : "try", "0s");
         String prefix = KvCommands.key(flags.arguments().getFirst());
-        String keyPrefix = KvCommands.withTrailingSlash(prefix);
+        String keyPrefix = KvCommands.requireNormalized(KvCommands.withTrailingSlash(prefix));
         List<String> args = flags.arguments().subList(1, flags.arguments().size());
         String line = String.join(" ", args);
         String defaultName = "Consul lock for '%s' at '%s'".formatted(line, prefix);

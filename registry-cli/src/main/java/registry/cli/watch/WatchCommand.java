@@ -14,6 +14,7 @@ import registry.agent.watch.WatchHandler;
 import registry.agent.watch.WatchLoop;
 import registry.api.compat.GoBool;
 import registry.cli.client.AgentConnection;
+import registry.cli.kv.KvCommands;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.StopSignals;
 import registry.cli.terminal.Terminal;
@@ -35,6 +36,9 @@ public final class WatchCommand {
         Optional<String> validationError = watch.validate();
         if (validationError.isPresent()) {
             throw new CommandException(validationError.get());
+        }
+        for (String name : List.of("key", "prefix")) {
+            KvCommands.requireNormalized(KvCommands.key(flags.get(name)));
         }
         StopSignals.exitSuccessfully();
         boolean isHealth = watch.type().equals(HealthWatch.TYPE);
