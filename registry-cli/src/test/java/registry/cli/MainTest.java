@@ -524,7 +524,7 @@ class MainTest {
     }
 
     @Test
-    void maintSendsOnlyConsulsRequestWithoutWaitFlags() {
+    void maintWithoutWaitFlagsSucceedsIfChecksAreUnreadable() {
         String enable = "PUT /v1/agent/service/maintenance/web?enable=true&reason=r";
         String disable = "PUT /v1/agent/service/maintenance/web?enable=false";
         line.on(enable, 200, "").on(disable, 200, "");
@@ -532,7 +532,36 @@ class MainTest {
                 .isEqualTo("Service maintenance is now enabled for \"web\"\n");
         assertThat(line.run("maint", "-disable", "-service=web").out())
                 .isEqualTo("Service maintenance is now disabled for \"web\"\n");
-        assertThat(line.requests()).containsExactly(enable, disable);
+        assertThat(line.requests()).containsExactly(enable, "GET /v1/agent/checks", disable);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    web | disk | _service_maintenance:web | deploy  | true
+                    WEB | ''   | _service_maintenance:web | deploy  | true
+                    ''  | disk | _node_maintenance        | deploy  | true
+                    ''  | disk | _node_maintenance        | DEFAULT | true
+                    web | disk | _service_maintenance:web | disk    | false
+                    web | disk | _service_maintenance:db  | deploy  | false
+                    web | disk | _node_maintenance        | deploy  | false
+                    ''  | ''   | _node_maintenance        | DEFAULT | false
+                    """)
+    void maintNamesEarlierReasonThatStaysInEffect(
+            String service, String reason, String id, String earlier, boolean warns) {
+        String notes = earlier.replace(
+                "DEFAULT",
+                "Maintenance mode is enabled for this node, but no reason was provided. This is a default message.");
+        String path = service.isEmpty() ? "maintenance" : "service/maintenance/" + service;
+        line.on("PUT /v1/agent/" + path + "?enable=true" + (reason.isEmpty() ? "" : "&reason=" + reason), 200, "")
+                .on(
+                        "GET /v1/agent/checks",
+                        200,
+                        "{\"%1$s\": {\"CheckID\": \"%1$s\", \"Notes\": \"%2$s\"}}".formatted(id, notes));
+
+        var result = line.run("maint", "-enable", "-service=" + service, "-reason=" + reason);
+
+        assertThat(result.code()).isZero();
+        assertThat(result.err()).matches(warns ? "Warning: .* stays in effect: " + notes + "\n" : "");
     }
 
     @ParameterizedTest

@@ -1,6 +1,5 @@
 package registry.agent.local;
 
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
 import registry.agent.local.LocalState.Source;
@@ -15,9 +14,6 @@ import registry.server.rpc.FieldLimits;
  * check by {@link Source#MAINTENANCE}, and readers of the catalog by its ID.
  */
 final class MaintenanceMode {
-    private static final String NO_REASON =
-            "Maintenance mode is enabled for this %s, but no reason was provided. This is a default message.";
-
     private MaintenanceMode() {}
 
     /**
@@ -64,7 +60,7 @@ final class MaintenanceMode {
         String target = serviceId.isEmpty() ? "Node" : "Service";
         String id =
                 serviceId.isEmpty() ? HealthCheck.NODE_MAINTENANCE : HealthCheck.SERVICE_MAINTENANCE_PREFIX + serviceId;
-        String notes = reason.isEmpty() ? NO_REASON.formatted(target.toLowerCase(Locale.ROOT)) : reason;
+        String notes = HealthCheck.maintenanceNotes(serviceId.isEmpty(), reason);
         return Json.of(
                 CheckDefinition.class,
                 json -> json.put("ID", id)

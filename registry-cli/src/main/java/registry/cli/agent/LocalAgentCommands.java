@@ -101,6 +101,21 @@ public final class LocalAgentCommands {
                 service.isEmpty()
                         ? "Node maintenance is now " + state
                         : "Service maintenance is now %s for \"%s\"".formatted(state, service));
+        if (enable && !isConfirmed) {
+            warnOfEarlierReason(service, flags.get("reason"), terminal, agent);
+        }
+    }
+
+    /** The agent ignores a request to enable maintenance that is already enabled, as Consul does. */
+    private static void warnOfEarlierReason(String service, String reason, Terminal terminal, AgentConnection agent) {
+        String id = service.isEmpty() ? HealthCheck.NODE_MAINTENANCE : HealthCheck.SERVICE_MAINTENANCE_PREFIX + service;
+        agent.getForHint("/v1/agent/checks", JsonNode.class).stream()
+                .flatMap(JsonNode::propertyStream)
+                .filter(check -> check.getKey().equalsIgnoreCase(id))
+                .map(check -> check.getValue().path("Notes").asText())
+                .filter(notes -> !notes.equals(HealthCheck.maintenanceNotes(service.isEmpty(), reason)))
+                .forEach(notes -> terminal.printError(
+                        "Warning: Maintenance was already enabled, and the earlier reason stays in effect: " + notes));
     }
 
     private static void printMaintenance(Flags flags, Terminal terminal, AgentConnection agent) {
