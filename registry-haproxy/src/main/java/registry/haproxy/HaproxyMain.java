@@ -111,13 +111,14 @@ public final class HaproxyMain {
 
     /** Sets the log level and reads the configuration file. */
     static ControllerConfig readConfig(Flags flags) {
-        Level level = Level.toLevel(flags.get("log-level", "info"), null);
+        Level level = Level.toLevel(flags.nonEmpty("log-level", "info"), null);
         if (level == null) {
             throw new InvalidConfigException("-log-level: \"%s\" is not one of trace, debug, info, warn, error"
                     .formatted(flags.get("log-level")));
         }
         ((ch.qos.logback.classic.Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME)).setLevel(level);
         return ConfigReader.read(
-                configFile(flags), Path.of(flags.get("as", configFile(flags).toString())));
+                configFile(flags),
+                Path.of(flags.nonEmpty("as", configFile(flags).toString())));
     }
 }

@@ -74,6 +74,8 @@ public enum AclKind {
                 .put("SecretID", flags.get("secret"))
                 .put("Local", flags.isOn("local"));
         if (flags.isGiven("expires-ttl")) {
+            // Reject an empty value, which the agent would read as a token that never expires.
+            flags.duration("expires-ttl", "");
             body.put("ExpirationTTL", flags.get("expires-ttl"));
         }
     }
@@ -109,7 +111,7 @@ public enum AclKind {
         JsonNode existing = agent.getJson(errorPrefix, path(id));
         ObjectNode body = body(flags, terminal, agent);
         if (this != TOKEN) {
-            boolean renamed = flags.isGiven("id") && flags.isGiven("name");
+            boolean renamed = flags.hasValue("id") && flags.hasValue("name");
             body.put("Name", renamed ? flags.get("name") : link(existing).name());
         }
         mergeExisting(flags, existing, body);
@@ -177,7 +179,7 @@ public enum AclKind {
 
     /** Returns the full ID of the object that the flags select by ID, unique ID prefix or name. */
     String resolveId(Flags flags, AgentConnection agent, String errorPrefix) {
-        String id = flags.get("id", flags.get("accessor-id"));
+        String id = flags.nonEmpty("accessor-id", flags.get("id"));
         String name = id.isEmpty() ? flags.get("name") : "";
         if (id.isEmpty() && name.isEmpty()) {
             throw new CommandException(
@@ -254,9 +256,10 @@ public enum AclKind {
      * Builds the part of the request body that create and update share. It contains the description, rules,
      * datacenters, policies, roles and identities that the flags specify.
      */
-    private static ObjectNode body(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
+    private ObjectNode body(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         ObjectNode body = Json.mapper().createObjectNode();
-        if (flags.isGiven("description")) {
+        // As in Consul, an empty description clears only that of a policy.
+        if (this == POLICY ? flags.isGiven("description") : flags.hasValue("description")) {
             body.put("Description", flags.get("description"));
         }
         if (flags.isGiven("rules")) {

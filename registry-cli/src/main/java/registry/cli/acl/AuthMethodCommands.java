@@ -174,6 +174,8 @@ public final class AuthMethodCommands {
     }
 
     private static ObjectNode methodBody(ObjectNode body, Flags flags, Terminal terminal) throws IOException {
+        // Reject an empty value, with which the tokens would never expire.
+        flags.duration("max-token-ttl", "0s");
         setFields(body, flags, METHOD_FIELDS);
         if (!flags.get("config").isEmpty()) {
             body.set("Config", config(terminal.data(flags.get("config"))));
@@ -207,7 +209,8 @@ public final class AuthMethodCommands {
 
     private static void setFields(ObjectNode body, Flags flags, Map<String, String> fields) {
         new TreeMap<>(fields).forEach((flag, field) -> {
-            if (flags.isGiven(flag)) {
+            // As in Consul, an empty value clears only the selector.
+            if (flag.equals("selector") ? flags.isGiven(flag) : flags.hasValue(flag)) {
                 body.put(field, flags.get(flag));
             }
         });

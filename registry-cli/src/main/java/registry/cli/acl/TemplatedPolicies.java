@@ -95,7 +95,7 @@ public final class TemplatedPolicies {
     }
 
     private static boolean isGiven(Flags flags, String prefix) {
-        return flags.isGiven(prefix + "templated-policy") || flags.isGiven(prefix + "templated-policy-file");
+        return flags.hasValue(prefix + "templated-policy") || flags.hasValue(prefix + "templated-policy-file");
     }
 
     private static List<TemplatedPolicy> of(Flags flags, String nameFlag, String fileFlag) throws IOException {
@@ -108,7 +108,7 @@ public final class TemplatedPolicies {
             names.add(parts[1]);
         }
         var policies = new ArrayList<TemplatedPolicy>();
-        for (String template : flags.all(nameFlag)) {
+        for (String template : flags.hasValue(nameFlag) ? flags.all(nameFlag) : List.<String>of()) {
             for (String name : names.isEmpty() ? List.of("") : names) {
                 policies.add(policy(template, name));
             }

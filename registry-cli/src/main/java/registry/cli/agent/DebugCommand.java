@@ -49,7 +49,7 @@ public final class DebugCommand {
         if (interval.compareTo(duration) > 0) {
             throw invalid("interval must not be longer than the duration");
         }
-        String name = flags.get("output", "registry-debug-" + Instant.now().getEpochSecond());
+        String name = flags.nonEmpty("output", "registry-debug-" + Instant.now().getEpochSecond());
         Path file = Path.of(name + ".zip");
         agent.getJson("==> Error querying target agent", "/v1/agent/self");
         try (var zip = new ZipOutputStream(PrivateFiles.create(file))) {

@@ -45,7 +45,7 @@ public final class LocalAgentCommands {
 
     public static void monitor(Flags flags, Terminal terminal, AgentConnection agent) {
         var urlQuery = new UrlQuery()
-                .add("loglevel", flags.get("log-level", "INFO"))
+                .add("loglevel", flags.nonEmpty("log-level", "INFO"))
                 .addIf(flags.isOn("log-json"), "logjson", "");
         var out = new FilterOutputStream(terminal.out()) {
             @Override

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonInclude.Include;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.math.BigInteger;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
@@ -35,7 +36,7 @@ public final class ServicesCommands {
     public static void register(Flags flags, Terminal terminal, AgentConnection agent) {
         boolean hasServiceFlags = Stream.of(
                         "address", "id", "kind", "meta", "name", "port", "socket", "tag", "tagged-address")
-                .anyMatch(flags::isGiven);
+                .anyMatch(flags::hasValue);
         if (!hasServiceFlags && flags.arguments().isEmpty()) {
             throw new CommandException("Service registration requires at least one argument or flags.");
         }
@@ -73,8 +74,8 @@ public final class ServicesCommands {
                 .put("ID", flags.get("id"))
                 .put("Address", flags.get("address"))
                 .put("Kind", flags.get("kind"))
-                .put("Port", Long.parseLong(flags.get("port", "0")));
-        if (flags.isGiven("socket")) {
+                .put("Port", new BigInteger(flags.get("port", "0")));
+        if (flags.hasValue("socket")) {
             body.put("SocketPath", flags.get("socket"));
         }
         flags.all("tag").forEach(body.putArray("Tags")::add);

@@ -141,7 +141,7 @@ public final class AgentConnection implements AutoCloseable {
 
     /** Returns the value of a flag or, if it is missing or empty, that of the variable. */
     private String setting(String flag, String variable) {
-        return flags.get(flag).isEmpty() ? terminal.variable(variable) : flags.get(flag);
+        return flags.nonEmpty(flag, terminal.variable(variable));
     }
 
     private @Nullable TlsFile file(String flag, String variable) {

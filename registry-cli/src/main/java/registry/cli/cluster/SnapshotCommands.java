@@ -157,7 +157,7 @@ public final class SnapshotCommands {
      */
     private static String restore(AgentConnection agent, Path from, Flags flags) {
         return Files.isDirectory(from)
-                ? restoreDirectory(agent, from, flags.get("datacenter", "dc1"))
+                ? restoreDirectory(agent, from, flags.nonEmpty("datacenter", "dc1"))
                 : agent.upload(RESTORE_FAILED, "/v1/snapshot", from).text().strip();
     }
 

@@ -80,7 +80,7 @@ public final class LockCommand {
         List<String> args = flags.arguments().subList(1, flags.arguments().size());
         String line = String.join(" ", args);
         String defaultName = "Consul lock for '%s' at '%s'".formatted(line, prefix);
-        String name = flags.get("name", Strings.truncate(defaultName, FieldLimits.MAX_NAME_LENGTH));
+        String name = flags.nonEmpty("name", Strings.truncate(defaultName, FieldLimits.MAX_NAME_LENGTH));
         boolean shell = !flags.isGiven("shell") || flags.isOn("shell");
         ProcessBuilder child = child(shell ? inWaitingShell(line) : args, flags.isOn("pass-stdin"));
         printVerbose(

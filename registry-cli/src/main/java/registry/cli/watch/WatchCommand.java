@@ -80,7 +80,7 @@ public final class WatchCommand {
         if (flags.isOn("stale")) {
             parameters.put("stale", true);
         }
-        if (flags.isGiven("passingonly")) {
+        if (flags.hasValue("passingonly")) {
             Boolean passing = GoBool.parse(flags.get("passingonly"));
             if (passing == null) {
                 throw new CommandException("Failed to parse passingonly: \"%s\", expected true or false"

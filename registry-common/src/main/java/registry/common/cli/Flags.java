@@ -5,10 +5,13 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import registry.api.compat.GoBool;
 import registry.api.duration.GoDuration;
@@ -19,6 +22,8 @@ import registry.api.duration.GoDuration;
  * takes a value only after {@code =}. The word {@code --} ends the flags.
  */
 public final class Flags {
+    private static final Pattern NUMBER = Pattern.compile("([+-]?)(0[xob]?|)([0-9a-f]+)");
+
     private final Map<String, Flag> known = new LinkedHashMap<>();
     private final Map<String, List<String>> given = new LinkedHashMap<>();
     private final List<Map.Entry<String, String>> sequence = new ArrayList<>();
@@ -135,7 +140,7 @@ public final class Flags {
                 }
                 value = words.get(position++);
             }
-            accept(name, flag, value);
+            accept(name, flag, flag.form().equals("<number>") ? toDecimal(name, value) : value);
         }
         positional.addAll(words.subList(position, words.size()));
         arguments = List.copyOf(positional);
@@ -163,9 +168,6 @@ public final class Flags {
         if (on == null) {
             throw new UsageException("invalid boolean value \"%s\" for -%s: parse error".formatted(value, name));
         }
-        if (flag.form().equals("<number>") && !isNumber(value)) {
-            throw new UsageException("invalid value \"%s\" for flag -%s: parse error".formatted(value, name));
-        }
         if (flag.form().equals("<pretty|json>") && !value.matches("pretty|json")) {
             throw new UsageException("Invalid format, valid formats are: pretty, json");
         }
@@ -177,13 +179,24 @@ public final class Flags {
         sequence.add(Map.entry(name, value));
     }
 
-    private static boolean isNumber(String value) {
+    /** Converts a 64-bit integer in Go's syntax, in which a prefix such as {@code 0x} selects the base. */
+    private static String toDecimal(String name, String value) {
+        Matcher parts = NUMBER.matcher(value.toLowerCase(Locale.ROOT));
         try {
-            Long.parseUnsignedLong(value.startsWith("-") ? value.substring(1) : value);
-            return true;
+            if (parts.matches()) {
+                int base = switch (parts.group(2)) {
+                    case "0x" -> 16;
+                    case "0", "0o" -> 8;
+                    case "0b" -> 2;
+                    default -> 10;
+                };
+                long magnitude = Long.parseUnsignedLong(parts.group(3), base);
+                return (parts.group(1).equals("-") ? "-" : "") + Long.toUnsignedString(magnitude);
+            }
         } catch (NumberFormatException e) {
-            return false;
+            // The invalid value is reported below.
         }
+        throw new UsageException("invalid value \"%s\" for flag -%s: parse error".formatted(value, name));
     }
 
     public boolean isGiven(String name) {
@@ -206,6 +219,16 @@ public final class Flags {
 
     public String get(String name, String defaultValue) {
         return given.getOrDefault(name, List.of(defaultValue)).getLast();
+    }
+
+    /** Returns the value of a flag, or {@code defaultValue} if it is missing or empty, as from an unset variable. */
+    public String nonEmpty(String name, String defaultValue) {
+        return get(name).isEmpty() ? defaultValue : get(name);
+    }
+
+    /** Returns whether a flag has a value that is not empty. */
+    public boolean hasValue(String name) {
+        return all(name).stream().anyMatch(value -> !value.isEmpty());
     }
 
     /**

@@ -66,6 +66,21 @@ class FlagsTest {
         assertThat(flags.all("join")).containsExactly("a", "b");
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "00, 0",
+        "+7, 7",
+        "-1, -1",
+        "010, 8",
+        "0o17, 15",
+        "0xFF, 255",
+        "0b11, 3",
+        "18446744073709551615, 18446744073709551615"
+    })
+    void convertsNumberToDecimal(String text, String decimal) {
+        assertThat(parse("-port=" + text).get("port")).isEqualTo(decimal);
+    }
+
     @Test
     void preservesOrderAcrossFlags() {
         parse("-file=1", "-join=2", "-port=3", "-file=4");
@@ -88,6 +103,8 @@ class FlagsTest {
                 "-server=maybe | invalid boolean value \"maybe\" for -server: parse error",
                 "-format=xml | Invalid format, valid formats are: pretty, json",
                 "-port=x | invalid value \"x\" for flag -port: parse error",
+                "-port=08 | invalid value \"08\" for flag -port: parse error",
+                "-port=0x-1 | invalid value \"0x-1\" for flag -port: parse error",
                 "---x | bad flag syntax: ---x",
                 "-=x | bad flag syntax: -=x"
             })
