@@ -64,6 +64,9 @@ public final class Main {
     private static final Pattern TRAILING_FLAG_COMMANDS = Pattern.compile(
             "acl check|catalog .*|checks history|dismiss|kv get|members|services list|snapshot inspect|status|validate|why");
 
+    /** The commands that fail if they get an argument. Consul's other commands without arguments ignore them. */
+    private static final Pattern NO_ARGUMENT_COMMANDS = Pattern.compile("catalog .*|debug|login|logout|test-cluster");
+
     // These lists define the sections of the top-level help. All other commands are listed under "Operate the cluster".
     private static final List<String> INSPECT_COMMANDS =
             List.of("catalog", "checks", "info", "members", "monitor", "status", "why");
@@ -354,7 +357,11 @@ public final class Main {
                 if (!name.equals("agent") && !name.equals("validate")) {
                     Unsupported.checkFlags(flags, terminal);
                 }
+                if (NO_ARGUMENT_COMMANDS.matcher(name).matches()) {
+                    flags.requireNoArguments();
+                }
                 action.run(flags, terminal, agent);
+                warnOfIgnoredArguments(name, flags);
             } else {
                 terminal.println(COMMANDS.usage(program, name));
             }
@@ -386,6 +393,18 @@ public final class Main {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return 1;
+        }
+    }
+
+    /** The warning does not quote the arguments, because they may include a flag with a secret. */
+    private void warnOfIgnoredArguments(String name, Flags flags) {
+        if (!COMMANDS.takesArguments(name)
+                && !flags.arguments().isEmpty()
+                && trailingFlags(name) == Flags.Trailing.NONE) {
+            terminal.printError(
+                    ("Warning: \"%s\" takes no arguments, so the first one and everything after it was ignored. "
+                                    + "Quote values that contain spaces, and write a boolean as -flag=false.")
+                            .formatted(name));
         }
     }
 

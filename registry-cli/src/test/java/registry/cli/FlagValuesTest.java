@@ -33,6 +33,9 @@ class FlagValuesTest {
             }
             line.on("GET /v1/acl/binding-rules", 200, "[" + OBJECT + "]")
                     .on("GET /v1/agent/self", 200, "{}")
+                    .on("PUT /v1/agent/maintenance?enable=true", 200, "")
+                    .on("PUT /v1/kv/k", 200, "true")
+                    .on("GET /v1/catalog/node/n1", 200, "null")
                     .on("GET /v1/health/service/web", 200, "[]");
             var result = line.run(
                     command.replace("ID", ID).replace("FILE", file.toString()).split(" "));
@@ -79,6 +82,21 @@ class FlagValuesTest {
                     acl auth-method create -name=n -type=jwt -max-token-ttl= | Invalid -max-token-ttl
                     acl auth-method update -name=n -max-token-ttl= | Invalid -max-token-ttl
                     kv delete -cas -modify-index=00 k | Cannot delete a key that does not exist
+                    acl token update -id=ID -policy-name=a -append-policy-name=b | Cannot combine -policy-name with -append-policy-name
+                    acl token update -id=ID -role-name=a -append-role-id=ID | Cannot combine -role-name with -append-role-id
+                    acl token update -id=ID -node-identity=a:b -append-node-identity=c:d | Cannot combine -node-identity
+                    acl check -self -id=ID acl:read | Specify either -self or
+                    keyring -datacenter=dc2 -use=KEY | not defined: -datacenter
+                    maint -datacenter=dc2 -enable | not defined: -datacenter
+                    reload -datacenter=dc2 | not defined: -datacenter
+                    join -datacenter=dc2 host | not defined: -datacenter
+                    info -datacenter=dc2 | not defined: -datacenter
+                    monitor -datacenter=dc2 | not defined: -datacenter
+                    debug -datacenter=dc2 -duration=1s | not defined: -datacenter
+                    catalog nodes web | Too many arguments (expected 0, got 1)
+                    catalog services web | Too many arguments (expected 0, got 1)
+                    catalog datacenters dc2 | Too many arguments (expected 0, got 1)
+                    logout SECRET | Too many arguments (expected 0, got 1)
                     """)
     void changesNothingAfterInvalidFlags(String command, String error) throws IOException {
         Outcome outcome = run(command);
@@ -86,5 +104,29 @@ class FlagValuesTest {
         assertThat(outcome.result().code()).isOne();
         assertThat(outcome.result().err()).contains(error);
         assertThat(outcome.requests()).allMatch(request -> request.startsWith("GET"));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    maint -enable                   | web               | takes no arguments
+                    acl token create -policy-name=p | true -secret=4711 | takes no arguments
+                    acl token update -id=ID         | -var=name:web     | -var has no effect
+                    kv put k                        | -session=s        | -session has no effect
+                    catalog services -node=n1       | -node-meta=a=b    | -node-meta has no effect
+                    """)
+    void warnsOfWordsThatConsulIgnores(String command, String ignored, String warning) throws IOException {
+        Outcome plain = run(command);
+        Outcome outcome = run(command + " " + ignored);
+
+        assertThat(plain.result().err()).doesNotContain("Warning");
+        assertThat(outcome.result().code()).isZero();
+        assertThat(outcome.result().err()).contains(warning).doesNotContain("4711");
+        assertThat(outcome.requests()).isEqualTo(plain.requests());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"-recurse, keys=", "-recurse=false, keys=&separator=%2F", "-recurse -separator=., keys=&separator=."})
+    void listsKeysAtEveryDepthWithRecurse(String flags, String query) throws IOException {
+        assertThat(run("kv get -keys app " + flags).requests()).containsExactly("GET /v1/kv/app?" + query);
     }
 }

@@ -513,7 +513,7 @@ class MainTest {
                     -enable -service=web -reason=r -wait=5 | Invalid -wait "5"
                     -enable -service=web -reason=r -min-passing=-1 | Invalid -min-passing "-1"
                     -enable -service=web -reason=r -wait=1s -stale | cannot be combined with -stale
-                    -enable -service=web -reason=r -wait=1s -datacenter=dc2 | cannot be combined with -stale or -datacenter
+                    -enable -service=web -reason=r -wait=1s -datacenter=dc2 | not defined: -datacenter
                     -disable -service=web -reason=r | Reason may only be provided with -enable
                     """)
     void maintRejectsInvalidFlagsBeforeAnyRequest(String flags, String error) {

@@ -170,6 +170,9 @@ public final class AclCommands {
         }
         Permission permission = parsePermission(args.getFirst(), args.size() == 2 ? args.get(1) : "");
         boolean hasTokenId = flags.isGiven("id") || flags.isGiven("accessor-id");
+        if (hasTokenId && flags.isOn("self")) {
+            throw CommandException.usageError("Specify either -self or the ID of a token, not both.");
+        }
         String errorPrefix =
                 hasTokenId ? "Error reading the token given by -id or -accessor-id" : "Error reading the current token";
         String id = hasTokenId ? AclKind.TOKEN.resolveId(flags, agent, errorPrefix) : "self";

@@ -133,6 +133,7 @@ public enum AclKind {
                 "Roles", List.of("merge-roles", "role-id", "role-name"),
                 "ServiceIdentities", List.of("merge-service-identities", "service-identity"),
                 "NodeIdentities", List.of("merge-node-identities", "node-identity"));
+        lists.values().forEach(options -> rejectReplacingWithAppending(flags, options));
         boolean merges = this != TOKEN && !flags.isOn("no-merge");
         existing.properties().forEach(field -> {
             List<String> options = lists.get(field.getKey());
@@ -161,6 +162,19 @@ public enum AclKind {
         }
         if (this == TOKEN) {
             body.put("Local", decode(existing, AclToken.class).local());
+        }
+    }
+
+    /** Checks the flags of one list. The first of {@code options} is its merge flag. */
+    private static void rejectReplacingWithAppending(Flags flags, List<String> options) {
+        for (String replacing : options.subList(1, options.size())) {
+            for (String other : options) {
+                if (flags.isGiven(replacing) && flags.isGiven("append-" + other) && !flags.isOn(options.getFirst())) {
+                    throw new CommandException(
+                            "Cannot combine -%s with -append-%s: the first replaces the existing entries, and the second keeps them"
+                                    .formatted(replacing, other));
+                }
+            }
         }
     }
 
@@ -278,7 +292,7 @@ public enum AclKind {
                 List.of(parts[1].split(",", -1)).forEach(datacenters::add);
             }
         }
-        for (TemplatedPolicy policy : TemplatedPolicies.of(flags)) {
+        for (TemplatedPolicy policy : TemplatedPolicies.of(flags, terminal)) {
             body.withArray("TemplatedPolicies").add(Json.mapper().<JsonNode>valueToTree(policy));
         }
         for (String identity : flagValues(flags, "node-identity")) {

@@ -80,12 +80,15 @@ public final class TemplatedPolicies {
     }
 
     /** Returns the templated policies that the flags of a create or update command specify. */
-    static List<TemplatedPolicy> of(Flags flags) throws IOException {
+    static List<TemplatedPolicy> of(Flags flags, Terminal terminal) throws IOException {
         if (isGiven(flags, "append-") && isGiven(flags, "replace-")) {
             throw new CommandException(
                     "Cannot combine -append-templated-policy flags with -replace-templated-policy flags");
         }
         String prefix = isGiven(flags, "append-") ? "append-" : isGiven(flags, "replace-") ? "replace-" : "";
+        if (flags.isGiven("var") && !flags.hasValue(prefix + "templated-policy")) {
+            terminal.printError("Warning: -var has no effect unless another flag names a templated policy");
+        }
         return of(flags, prefix + "templated-policy", prefix + "templated-policy-file");
     }
 

@@ -88,8 +88,8 @@ final class ConfirmedMaintenance {
         if (!enable && flags.isGiven("min-passing")) {
             throw CommandException.usageError("-min-passing requires -enable");
         }
-        if (flags.isOn("stale") || !flags.get("datacenter").isEmpty()) {
-            throw CommandException.usageError("-wait and -min-passing cannot be combined with -stale or -datacenter");
+        if (flags.isOn("stale")) {
+            throw CommandException.usageError("-wait and -min-passing cannot be combined with -stale");
         }
     }
 

@@ -105,6 +105,9 @@ public final class CatalogCommands {
                                     .map(JsonNode::asText)
                                     .toList()));
         } else {
+            if (flags.isGiven("node-meta")) {
+                terminal.printError("Warning: -node-meta has no effect with -node");
+            }
             JsonNode response =
                     agent.getJson("Error listing services for node", UrlQuery.path("/v1/catalog/node/", node));
             if (!response.isNull()) {

@@ -45,7 +45,7 @@ public final class KvCommands {
         if (key.isEmpty() && !keys && !recurse) {
             throw new CommandException("Error! Missing KEY argument");
         }
-        String separator = flags.get("separator", "/");
+        String separator = flags.get("separator", recurse ? "" : "/");
         var urlQuery = new UrlQuery()
                 .addIf(keys, "keys", "")
                 .addIf(keys && !separator.isEmpty(), "separator", separator)
@@ -134,6 +134,9 @@ public final class KvCommands {
         String session = flags.get("session");
         if ((acquire || release) && session.isEmpty()) {
             throw new CommandException("Error! Missing -session (required with -acquire and -release)");
+        }
+        if (!session.isEmpty() && !acquire && !release) {
+            terminal.printError("Warning: -session has no effect without -acquire or -release");
         }
         byte[] data = arguments.size() == 2 ? terminal.data(arguments.get(1)) : new byte[0];
         if (flags.isOn("base64")) {

@@ -50,6 +50,8 @@ public record TlsCommands(Path directory) {
         if (flags.isOn("name-constraint")) {
             permitted.addAll(nonBlank(flags, "additional-name-constraint"));
             permitted.addAll(List.of(domain, "localhost"));
+        } else if (flags.hasValue("additional-name-constraint")) {
+            terminal.printError("Warning: -additional-name-constraint has no effect without -name-constraint");
         }
         String prefix = domain + "-agent-ca";
         for (Path file : List.of(certificate(prefix), key(prefix))) {

@@ -100,6 +100,11 @@ class TlsCommandsTest {
     }
 
     @Test
+    void warnsOfAdditionalConstraintWithoutConstraint() throws Exception {
+        assertThat(ca("-domain=w", "-additional-name-constraint=e")).contains("has no effect without -name-constraint");
+    }
+
+    @Test
     void acceptsOnlyFinalTrueAfterNameConstraint() throws Exception {
         for (String words : List.of("true", "-name-constraint false", "-name-constraint true -days=1")) {
             assertThatThrownBy(() -> ca(words.split(" ", -1))).hasMessageContaining("Unexpected argument");

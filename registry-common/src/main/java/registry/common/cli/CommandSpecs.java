@@ -84,6 +84,10 @@ public final class CommandSpecs {
         return get(name).arguments().startsWith("<subcommand>");
     }
 
+    public boolean takesArguments(String name) {
+        return !get(name).arguments().replace("[options]", "").isEmpty();
+    }
+
     /**
      * Returns the direct subcommands of a group, without the group's name.
      *

@@ -297,6 +297,13 @@ public final class Flags {
         return arguments.isEmpty() ? "" : arguments.getFirst();
     }
 
+    /** Throws a {@link UsageException} if there is a positional argument. */
+    public void requireNoArguments() {
+        if (!arguments.isEmpty()) {
+            throw new UsageException("Too many arguments (expected 0, got %d)".formatted(arguments.size()));
+        }
+    }
+
     /** Returns the names of all defined flags, without the leading dash. */
     public Set<String> names() {
         return Collections.unmodifiableSet(known.keySet());
