@@ -599,6 +599,39 @@ class MainTest {
         check(line.run("session", "list"), 0, head + "s   job   n1    10s  a, b\n", "");
     }
 
+    @Test
+    void destroysOnlyExistingSession() {
+        line.on("PUT /v1/session/destroy/s", 200, "true").on("GET /v1/session/info/s", 200, "[]");
+        var unknown = line.run("session", "destroy", "s");
+        assertThat(unknown.code()).isOne();
+        assertThat(unknown.err()).contains("session \"s\" does not exist");
+
+        line.on("GET /v1/session/info/s", 200, "[{\"ID\":\"s\"}]");
+        check(line.run("session", "destroy", "s"), 0, "Session destroyed: s\n", "");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"register", "deregister"})
+    void warnsIfFilesDefineNoService(String command) throws IOException {
+        String file = write("check.hcl", "check { name = \"disk\" ttl = \"1m\" }");
+
+        check(line.run("services", command, file), 0, "", "Warning: no service is defined in " + file + "\n");
+    }
+
+    @Test
+    void importFailsIfAgentAcceptsNoRegistration() throws IOException {
+        Files.createDirectory(directory.resolve("services"));
+        assertThat(line.run("import", directory.toString()).code())
+                .as("nothing to register")
+                .isZero();
+        write("services/web", "{\"Service\": {\"ID\": \"web\", \"Service\": \"web\"}}");
+
+        line.on("PUT /v1/agent/service/register", 403, "Permission denied");
+        assertThat(line.run("import", directory.toString()).code()).isOne();
+        line.on("PUT /v1/agent/service/register", 200, "");
+        assertThat(line.run("import", directory.toString()).code()).isZero();
+    }
+
     // Connection settings.
 
     /** Each token names its source. An empty string stands for an empty file or value. */

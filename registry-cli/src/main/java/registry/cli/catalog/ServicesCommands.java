@@ -48,13 +48,21 @@ public final class ServicesCommands {
         if (hasServiceFlags) {
             bodies.add(registrationFromFlags(flags));
         } else {
-            ConfigLoader.servicesIn(flags.arguments()).forEach(service -> bodies.add(registration(service)));
+            servicesInFiles(flags, terminal).forEach(service -> bodies.add(registration(service)));
         }
         for (JsonNode body : bodies) {
             String name = body.path("Name").asText();
             agent.putJson("Error registering service \"%s\"".formatted(name), "/v1/agent/service/register", body);
             terminal.println("Registered service: " + name);
         }
+    }
+
+    private static List<ServiceDefinition> servicesInFiles(Flags flags, Terminal terminal) {
+        List<ServiceDefinition> services = ConfigLoader.servicesIn(flags.arguments());
+        if (services.isEmpty()) {
+            terminal.printError("Warning: no service is defined in " + String.join(", ", flags.arguments()));
+        }
+        return services;
     }
 
     private static JsonNode registration(ServiceDefinition service) {
@@ -108,7 +116,7 @@ public final class ServicesCommands {
             throw new CommandException("Service deregistration requires arguments or -id, not both.");
         }
         List<String> ids = id.isEmpty()
-                ? ConfigLoader.servicesIn(flags.arguments()).stream()
+                ? servicesInFiles(flags, terminal).stream()
                         .map(ServiceDefinition::id)
                         .toList()
                 : List.of(id);

@@ -357,13 +357,20 @@ public final class SnapshotCommands {
         }
         if (Files.isDirectory(path)) {
             ConsulAgentStateReader files = ConsulAgentStateReader.read(path, Instant.now());
-            register(terminal, agent, "service", files.services());
-            register(terminal, agent, "check", files.checks());
+            int registered = register(terminal, agent, "service", files.services())
+                    + register(terminal, agent, "check", files.checks());
             files.unreadable().forEach(file -> terminal.printError("Skipped: " + file));
+            boolean isEmpty = files.services().isEmpty()
+                    && files.checks().isEmpty()
+                    && files.unreadable().isEmpty();
+            if (!hasState && registered == 0 && !isEmpty) {
+                throw new CommandException(IMPORT_FAILED + ": every service and check in " + path + " was skipped");
+            }
         }
     }
 
-    private static void register(Terminal terminal, AgentConnection agent, String kind, List<ObjectNode> bodies) {
+    /** Returns the number of registrations that the agent accepted. */
+    private static int register(Terminal terminal, AgentConnection agent, String kind, List<ObjectNode> bodies) {
         int registered = 0;
         for (ObjectNode body : bodies) {
             try {
@@ -380,6 +387,7 @@ public final class SnapshotCommands {
             }
         }
         terminal.println("Registered %ss: %d".formatted(kind, registered));
+        return registered;
     }
 
     private static void enableMaintenance(AgentConnection agent, JsonNode check) {

@@ -47,8 +47,13 @@ public final class SessionCommands {
         if (id.isEmpty()) {
             throw CommandException.usageError("A session ID must be specified.");
         }
-        String path = UrlQuery.path("/v1/session/destroy/", id);
-        agent.call("Error destroying the session", "PUT", path, new UrlQuery());
+        String errorPrefix = "Error destroying the session";
+        // The API also reports success for an unknown session.
+        if (agent.getJson(errorPrefix, UrlQuery.path("/v1/session/info/", id)).isEmpty()) {
+            throw new CommandException("%s: session \"%s\" does not exist, or the token lacks session:write on its node"
+                    .formatted(errorPrefix, id));
+        }
+        agent.call(errorPrefix, "PUT", UrlQuery.path("/v1/session/destroy/", id), new UrlQuery());
         terminal.println("Session destroyed: " + id);
     }
 }
