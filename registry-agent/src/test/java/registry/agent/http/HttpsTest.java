@@ -161,6 +161,7 @@ class HttpsTest {
                 "server    ~          ~ client   ~   ~ .*signed by unknown authority: specify the agent's CA certificate with -ca-file",
                 "elsewhere ~ ca       ~ client   ~   ~ .*certificate is not valid for 127.0.0.1: .* set -tls-server-name",
                 "server    ~ ca       ~ client   ~ x ~ .*certificate is not valid for x: .* set -tls-server-name",
+                "server    ~ ca       ~ client   ~ x:8501 ~ .*certificate is not valid for x: .* set -tls-server-name",
                 "expired   ~ ca       ~ client   ~   ~ .*certificate has expired .*; renew the agent's certificate.*",
                 "          ~ ca       ~ client   ~   ~ .*(check that the agent has a certificate|the agent may have rejected).*",
                 "server    ~ ca       ~          ~   ~ .*the agent requires a client certificate.*set -client-cert and -client-key.*",

@@ -67,7 +67,8 @@ public final class ClientTls {
      *
      * @param files the TLS files. Without a CA file, the system's CAs are trusted.
      * @param verify whether the server's certificate chain and name are verified
-     * @param serverName the name that the certificate must have, or an empty string to use the host of the address
+     * @param serverName the name that the certificate must have, or an empty string to use the host of the address. A
+     *     port after the name is ignored.
      */
     public ClientTls(TlsFiles files, boolean verify, String serverName, Options options) {
         this.files = files;
@@ -78,7 +79,7 @@ public final class ClientTls {
             watched.addAll(SystemCas.of(System.getenv()).locations());
         }
         this.verify = verify;
-        this.serverName = serverName;
+        this.serverName = serverName.replaceFirst("^([^:]*):[0-9]+$", "$1");
         this.options = options;
     }
 
