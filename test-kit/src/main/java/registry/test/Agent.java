@@ -143,7 +143,8 @@ public final class Agent {
     public void registerService(String service, int port, String... tags) {
         String definition = Json.write(Map.of("Name", service, "Port", port, "Tags", List.of(tags)));
         cluster.callAgent("PUT", http().resolve("/v1/agent/service/register"), definition.getBytes(UTF_8));
-        awaitCatalog("service " + service, () -> catalogPort(service).equals(Integer.toString(port)));
+        var instance = new ServiceInstance(cluster, this, service);
+        awaitCatalog("service " + service, () -> instance.isInCatalog(service, port, List.of(tags)));
     }
 
     /**
@@ -175,10 +176,6 @@ public final class Agent {
                 return true;
             });
         }
-    }
-
-    private String catalogPort(String service) {
-        return readNode("catalog").get("Services").get(service).get("Port").text();
     }
 
     /** Reads this node from the {@code catalog} or {@code health} endpoint. */

@@ -78,7 +78,7 @@ public final class ServiceInstance {
         });
     }
 
-    private boolean isInCatalog(String service, int port, List<String> tags) {
+    boolean isInCatalog(String service, int port, List<String> tags) {
         Json entry = catalogEntry();
         return entry.get("Service").text().equals(service)
                 && entry.get("Port").text().equals(Integer.toString(port))
