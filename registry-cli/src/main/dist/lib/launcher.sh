@@ -119,6 +119,8 @@ exec_java() {
     _registry_main=$1 _registry_jar=$2
     shift 2
     set -f
+    # As Go does, treat a closed standard output as /dev/null. Writing to it would fail the command.
+    true 2>/dev/null 9>&1 || exec >/dev/null
     # Use one malloc arena to save memory.
     for_java MALLOC_ARENA_MAX "${MALLOC_ARENA_MAX:-1}"
     # Use UTF-8 and English system messages regardless of the locale. SystemError recognizes errors by their message.

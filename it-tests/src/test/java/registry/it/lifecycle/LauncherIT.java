@@ -286,6 +286,12 @@ class LauncherIT {
     }
 
     @Test
+    void discardsOutputIfItIsClosed() throws Exception {
+        assertThat(start(Map.of(), List.of("sh", "-c", "\"$0\"/bin/registry keygen >&-", HOME.toString())))
+                .isEqualTo(new Result(0, "", ""));
+    }
+
+    @Test
     void printsVersionWithoutJava() throws Exception {
         assertThat(run(HOME, Map.of("REGISTRY_JAVA", "/bin/false"), "version").out())
                 .matches(VERSION);
