@@ -81,6 +81,8 @@ class FlagValuesTest {
                     acl token create -policy-name=p -expires-ttl= | Invalid -expires-ttl
                     acl auth-method create -name=n -type=jwt -max-token-ttl= | Invalid -max-token-ttl
                     acl auth-method update -name=n -max-token-ttl= | Invalid -max-token-ttl
+                    operator autopilot set-config -last-contact-threshold= | Invalid -last-contact-threshold
+                    operator autopilot set-config -server-stabilization-time= | Invalid -server-stabilization-time
                     kv delete -cas -modify-index=00 k | Cannot delete a key that does not exist
                     acl token update -id=ID -policy-name=a -append-policy-name=b | Cannot combine -policy-name with -append-policy-name
                     acl token update -id=ID -role-name=a -append-role-id=ID | Cannot combine -role-name with -append-role-id

@@ -46,6 +46,9 @@ public final class OperatorCommands {
 
     /** Updates the Autopilot settings given by flags and preserves the others. */
     public static void changeAutopilot(Flags flags, Terminal terminal, AgentConnection agent) {
+        // Reject an empty value, which the agent would read as zero.
+        flags.duration("last-contact-threshold", "0s");
+        flags.duration("server-stabilization-time", "0s");
         var config = (ObjectNode) agent.getJson("Error querying Autopilot configuration", AUTOPILOT);
         long index = decode(config, AutopilotConfig.class).modifyIndex();
         for (String flag : flags.given().keySet()) {
