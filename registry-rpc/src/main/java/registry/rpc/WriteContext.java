@@ -9,8 +9,10 @@ import org.jspecify.annotations.Nullable;
  * one write, it must propose them in the same order on every attempt, except for a {@linkplain #prepare preparation}.
  */
 public final class WriteContext {
+    /** The position of a {@linkplain #prepare preparation}. */
+    public static final int PREPARATION_PART = -1;
+
     private static final ScopedValue<WriteContext> CURRENT = ScopedValue.newInstance();
-    private static final int PREPARATION_PART = -1;
 
     private final RequestId id;
     private int parts;

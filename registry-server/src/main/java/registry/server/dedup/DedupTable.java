@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Optional;
 import registry.api.ApiException;
 import registry.rpc.RequestId;
+import registry.rpc.WriteContext;
 import registry.server.state.Deterministic;
 import registry.server.state.State;
 import registry.server.state.TableDef;
@@ -132,14 +133,14 @@ public final class DedupTable {
 
     /**
      * Returns the stored outcome of a write as an exception for the client, or empty if no outcome is stored. For a
-     * write that was applied, the exception says that the response was lost.
+     * write that was applied, the exception says that the response was lost. A preparation is no outcome.
      */
     public static Optional<ApiException> outcome(State state, RequestId id) {
         CachedResults client = state.table(CLIENTS).get(id.client());
         return client == null
                 ? Optional.empty()
                 : client.done().reversed().stream()
-                        .filter(done -> done.number() == id.number())
+                        .filter(done -> done.number() == id.number() && done.part() != WriteContext.PREPARATION_PART)
                         .findFirst()
                         .map(done -> done.result().error());
     }

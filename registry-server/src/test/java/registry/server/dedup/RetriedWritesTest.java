@@ -194,6 +194,26 @@ class RetriedWritesTest {
 
     @Test
     void retryStagesChunkIfTheFirstAttemptOnlyDiscardedAnotherRestore() throws Exception {
+        ServerRequest stage = stageUntilAnotherRestoreIsDiscarded();
+
+        assertThat(send(RETRY, "root", stage)).isEqualTo("200 true");
+        assertThat(test.state().table(RestoreTable.PARTS).rows().values())
+                .extracting(RestoreChunk::restore)
+                .containsExactly("new");
+    }
+
+    @Test
+    void deniedRetryOfWriteThatWasOnlyPreparedReportsTheDenial() throws Exception {
+        ServerRequest stage = stageUntilAnotherRestoreIsDiscarded();
+
+        String rejection = send(RETRY, secret(createToken()), stage);
+
+        assertThat(rejection).startsWith("FORBIDDEN");
+        assertThat(send(FIRST, "root", stage)).isEqualTo(rejection);
+    }
+
+    /** Sends the first attempt of a write, which loses the leader after its preparation. Returns the request. */
+    private ServerRequest stageUntilAnotherRestoreIsDiscarded() throws Exception {
         var root = new Credential.Token("root");
         test.server.write(SnapshotEndpoint.STAGE, root, new RestoreOp.Stage("old", 0, new byte[1]));
         ServerRequest stage = ServerRequest.of(SnapshotEndpoint.STAGE, root)
@@ -205,10 +225,6 @@ class RetriedWritesTest {
         test.consensus.resume();
         assertThatThrownBy(() -> TestServer.get(first)).hasMessageContaining("No cluster leader");
         test.consensus.elect();
-
-        assertThat(send(RETRY, "root", stage)).isEqualTo("200 true");
-        assertThat(test.state().table(RestoreTable.PARTS).rows().values())
-                .extracting(RestoreChunk::restore)
-                .containsExactly("new");
+        return stage;
     }
 }
