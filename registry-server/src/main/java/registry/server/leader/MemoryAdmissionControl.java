@@ -70,7 +70,7 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
         }
     }
 
-    /** The size of the application data when a leader first saw in its term that a heap is five eighths full. */
+    /** The size of the application data from which this leader measures the first allowance during one term. */
     private record Baseline(long term, long bytes) {}
 
     /** Orders heaps by how much they restrict writes, the most restrictive first. */
@@ -98,6 +98,10 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
     /** The start of the first allowance, or null while no heap is five eighths full. */
     @GuardedBy("this")
     private @Nullable Baseline baseline;
+
+    /** How much of the first allowance was spent after the last admitted command. */
+    @GuardedBy("this")
+    private long lastSpentBytes;
 
     /** The number of bytes that the admitted commands in progress add to the application data. */
     private final AtomicLong pendingBytes = new AtomicLong();
@@ -162,6 +166,7 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
 
     private synchronized void renewAllowances() {
         baseline = null;
+        lastSpentBytes = 0;
         updatedBytes = 0;
         rejectedGrowthBytes = 0;
     }
@@ -233,7 +238,7 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
             return 0;
         }
         if (baseline == null || baseline.term() != consensus.term()) {
-            baseline = new Baseline(consensus.term(), applicationBytes.getAsLong());
+            baseline = new Baseline(consensus.term(), applicationBytes.getAsLong() - spentBytes());
         }
         boolean full = Level.of(heap) == Level.FULL;
         State before = store.current();
@@ -244,7 +249,8 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
             return 0;
         }
         long growth = Math.max(0, applicationData.growthBytes(tx));
-        if (exceedsAllowance(spentBytes(), growth, heap)) {
+        long spent = spentBytes();
+        if (exceedsAllowance(spent, growth, heap)) {
             rejectedGrowthBytes = growth;
             throw notEnoughMemory(heap);
         }
@@ -253,6 +259,7 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
             throw notEnoughMemory(heap);
         }
         updatedBytes += updated;
+        lastSpentBytes = spent + growth;
         pendingBytes.addAndGet(growth);
         return growth;
     }
@@ -264,13 +271,16 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
 
     /**
      * Returns how much of the first allowance is spent. This is measured in the committed state, because a dry run
-     * misses cascading deletes, and expirations bypass this proposer.
+     * misses cascading deletes, and expirations bypass this proposer. Growth under other leaders does not count,
+     * because the heaps may have had room at that time.
      */
     @GuardedBy("this")
     private long spentBytes() {
-        return baseline == null || baseline.term() != consensus.term()
-                ? 0
-                : pendingBytes.get() + applicationBytes.getAsLong() - baseline.bytes();
+        if (baseline == null) {
+            return 0;
+        }
+        long grown = pendingBytes.get() + applicationBytes.getAsLong() - baseline.bytes();
+        return baseline.term() == consensus.term() ? grown : Math.min(grown, lastSpentBytes);
     }
 
     /** An allowance is a sixteenth of the heap, of which large commands may use only half. */

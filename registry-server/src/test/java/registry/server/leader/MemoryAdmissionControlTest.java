@@ -200,6 +200,21 @@ class MemoryAdmissionControlTest {
         assertThat(limit.propose(set("new", 700_000))).isEqualTo(true);
     }
 
+    /** A full heap causes elections, so each term must not add to it. */
+    @Test
+    void electionReturnsOnlyTheAllowanceOfDeletedData() {
+        live = 31 * MB;
+        limit.propose(set("key", 700_000));
+        consensus.depose();
+        consensus.elect();
+        assertRejected(set("other", 700_000), "\"n1\"");
+
+        new LogProposer(consensus, fsm, new VirtualClock()).propose(set("key", 100));
+        consensus.depose();
+        consensus.elect();
+        assertThat(limit.propose(set("other", 700_000))).isEqualTo(true);
+    }
+
     private void addPeer(Map<String, ServerStatus.Heap> reports) {
         consensus.setHeaps(
                 List.of(consensus.peers().getFirst(), new Consensus.Peer("id-2", "n2", "127.0.0.2:8300", false, true)),
