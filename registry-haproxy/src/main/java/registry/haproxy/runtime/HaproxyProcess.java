@@ -42,6 +42,9 @@ public final class HaproxyProcess {
     /** Shorter than the ten seconds after which Docker kills a container that is stopping. */
     private static final Duration MIN_STOP_TIMEOUT = Duration.ofSeconds(5);
 
+    /** The interval at which the request to stop is repeated. The master loses it while it starts or reloads. */
+    private static final Duration SIGNAL_INTERVAL = Duration.ofSeconds(1);
+
     /** The signal's number on x86-64 and ARM64. */
     private static final int SIGUSR1 = 10;
 
@@ -167,15 +170,28 @@ public final class HaproxyProcess {
         }
         Duration timeout = stopTimeout(services);
         log.info("stopping HAProxy: pid={} timeout={}", running.pid(), GoDuration.format(timeout));
-        requestSoftStop(running);
+        long deadline = clock.nanos() + timeout.toNanos();
         try {
-            running.onExit().get(timeout.toMillis(), TimeUnit.MILLISECONDS);
-        } catch (TimeoutException | ExecutionException e) {
+            for (long left = timeout.toNanos(); left > 0; left = deadline - clock.nanos()) {
+                requestSoftStop(running);
+                if (awaitExit(running, Math.min(left, SIGNAL_INTERVAL.toNanos()))) {
+                    return;
+                }
+            }
             log.warn("HAProxy did not stop in time, closing its connections: pid={}", running.pid());
             running.descendants().forEach(ProcessHandle::destroyForcibly);
             running.destroyForcibly();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
+        }
+    }
+
+    private static boolean awaitExit(ProcessHandle process, long timeoutNanos) throws InterruptedException {
+        try {
+            process.onExit().get(timeoutNanos, TimeUnit.NANOSECONDS);
+            return true;
+        } catch (TimeoutException | ExecutionException e) {
+            return !process.isAlive();
         }
     }
 
