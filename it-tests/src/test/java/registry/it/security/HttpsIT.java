@@ -11,11 +11,13 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.Tag;
@@ -84,6 +86,10 @@ final class HttpsIT {
             // A configured CA replaces the system's. This certificate has not signed the agent's.
             secure.put("CONSUL_CACERT", certificates.cli().toString());
             assertThat(registry(secure, "kv", "get", "a").err()).contains("signed by unknown authority");
+            var withoutCas = Map.of(
+                    "CONSUL_HTTP_ADDR", "https://127.0.0.1:" + port, "SSL_CERT_FILE", "/none", "SSL_CERT_DIR", "/none");
+            assertThat(registry(withoutCas, "kv", "get", "a").err())
+                    .contains("signed by unknown authority", "-ca-file");
 
             // Checks follow a changed path, so the old file no longer matters.
             Path moved = Files.copy(certificates.ca(), directory.resolve("moved-ca.pem"));
@@ -102,6 +108,35 @@ final class HttpsIT {
             await().until(() -> local.get("/v1/health/state/passing", Duration.ofSeconds(10))
                     .text()
                     .contains("after-reload"));
+        }
+    }
+
+    /** A correction of a file's mode does not change its modification time. */
+    @Test
+    void checksTrustSystemCaOnceItIsReadable(@TempDir Path directory) throws Exception {
+        Certificates certificates = Certificates.in(directory);
+        Path bundle = Files.copy(certificates.ca(), directory.resolve("bundle.pem"));
+        Files.setPosixFilePermissions(bundle, Set.of());
+        int port = Ports.free();
+        String url = "https://localhost:" + port + "/v1/status/leader";
+        AgentProcess.Builder setup = certificates
+                .addTo(AgentProcess.agent())
+                .environment("SSL_CERT_FILE", bundle.toString())
+                .environment("SSL_CERT_DIR", directory + "/none")
+                .with("verify_incoming_https", false)
+                .with("check", Map.of("name", "c", "interval", "1s", "http", url))
+                .httpsPort(port);
+        if (System.getProperty("user.name").equals("root")) {
+            String capabilities = "-dac_override,-dac_read_search";
+            setup.commandPrefix(List.of("setpriv", "--bounding-set=" + capabilities, "--inh-caps=" + capabilities));
+        }
+        try (AgentProcess agent = setup.start()) {
+            Callable<String> output =
+                    () -> agent.getJson("/v1/agent/checks").at("/c/Output").asText();
+            await().until(output, text -> text.contains("the system has no CA certificates"));
+
+            Files.setPosixFilePermissions(bundle, Set.of(PosixFilePermission.OWNER_READ));
+            await().until(output, text -> text.contains("200 OK"));
         }
     }
 

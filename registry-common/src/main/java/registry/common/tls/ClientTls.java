@@ -133,9 +133,10 @@ public final class ClientTls {
         }
     }
 
+    /** An unreadable file has no time, so that a correction of its owner or mode counts as a modification. */
     private static Optional<FileTime> lastModified(Path file) {
         try {
-            return Optional.of(Files.getLastModifiedTime(file));
+            return Files.isReadable(file) ? Optional.of(Files.getLastModifiedTime(file)) : Optional.empty();
         } catch (IOException e) {
             return Optional.empty();
         }

@@ -235,7 +235,11 @@ public record TlsFiles(
         var managers = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         managers.init(trust == Trust.CA || ca != null ? storeOf(authorities) : systemStore());
         var standard = (X509ExtendedTrustManager) managers.getTrustManagers()[0];
-        return new TrustManager[] {trust == Trust.CA ? standard : new UnderscoreTrustManager(standard)};
+        if (trust == Trust.CA) {
+            return new TrustManager[] {standard};
+        }
+        boolean hasCas = standard.getAcceptedIssuers().length > 0;
+        return new TrustManager[] {hasCas ? new UnderscoreTrustManager(standard) : new TrustNoneManager()};
     }
 
     /** Returns null, which selects the Java runtime's CAs, if the system has none. */
