@@ -708,6 +708,8 @@ class MainTest {
                 "-namespace=team | -namespace=team: only \"default\" is supported",
                 "-partition=team | -partition=team: only \"default\" is supported",
                 "-http-addr=ftp://x | Error connecting to Consul agent: \"ftp://x\": expected HOST:PORT, http://HOST:PORT, https://HOST:PORT or unix:///PATH",
+                "-http-addr=me:pw@x:1 | Error connecting to Consul agent: \"me:***@x:1\": the address must not contain credentials; set CONSUL_HTTP_AUTH instead",
+                "-http-addr=http://me:pw@x:y | Error connecting to Consul agent: \"http://me:***@x:y\": expected HOST:PORT, http://HOST:PORT, https://HOST:PORT or unix:///PATH",
                 "-http-addr=unix:///none/x | 'Error querying Consul agent: Get \"unix:///none/x/v1/kv/x\": dial unix /none/x: connect: no such file or directory\nCheck that the agent is running, or set its address with -http-addr.'",
                 "-client-cert=x | Error connecting to Consul agent: -client-cert and -client-key must be used together"
             })

@@ -171,6 +171,11 @@ public final class AgentConnection implements AutoCloseable {
         String host = text.replaceFirst("^(https?|tcp)://", "").replaceFirst("/+$", "");
         try {
             GoUrl address = GoUrl.parse((secure ? "https://" : "http://") + host);
+            if (address.userInfo() != null) {
+                throw new CommandException(
+                        "%s: \"%s\": the address must not contain credentials; set CONSUL_HTTP_AUTH instead"
+                                .formatted(CONNECT_FAILED, GoUrl.withoutPassword(text)));
+            }
             if (!address.authority().isEmpty() && !host.contains("://")) {
                 return address.toUri();
             }
@@ -178,7 +183,7 @@ public final class AgentConnection implements AutoCloseable {
             // The invalid address is reported below.
         }
         throw new CommandException("%s: \"%s\": expected HOST:PORT, http://HOST:PORT, https://HOST:PORT or unix:///PATH"
-                .formatted(CONNECT_FAILED, text));
+                .formatted(CONNECT_FAILED, GoUrl.withoutPassword(text)));
     }
 
     public JsonNode getJson(String errorPrefix, String path) {
