@@ -41,7 +41,8 @@ import registry.common.task.Clock;
 /**
  * The logging setup, which by default writes Consul-style lines to stdout: {@code 2026-11-22T11:59:59.556Z [INFO]
  * agent.http: message: key=value}. Logback discovers this class as its configurator, so no configuration file is read.
- * Only warnings and errors are logged until {@link #configure(Log)} is called.
+ * Until {@link #configure(Log)} is called, only warnings and errors are logged, and they go to stderr, because the
+ * stdout of a command such as {@code watch} carries its results.
  */
 public final class AgentLog extends ContextAwareBase implements Configurator {
     public static final DateTimeFormatter TIME =
@@ -88,6 +89,7 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     public ExecutionStatus configure(LoggerContext context) {
         var console = new ConsoleAppender<ILoggingEvent>();
         console.setName("console");
+        console.setTarget("System.err");
         attach(context, console, false);
         setLevel(context, Level.WARN);
         var failoverFilter = new FailoverFilter();

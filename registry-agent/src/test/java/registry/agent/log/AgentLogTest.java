@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.LoggerContext;
+import ch.qos.logback.core.ConsoleAppender;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
@@ -19,6 +21,17 @@ class AgentLogTest {
                 .contains("\\n2026");
         assertThat(AgentLog.escapeControlCharacters("a\u001b[31mb\tc")).isEqualTo("a\\u001b[31mb\\tc");
         assertThat(AgentLog.escapeControlCharacters("plain ünï")).isEqualTo("plain ünï");
+    }
+
+    @Test
+    void commandsLogToStderr() {
+        var context = new LoggerContext();
+        new AgentLog().configure(context);
+
+        assertThat(context.getLogger("ROOT").iteratorForAppenders())
+                .toIterable()
+                .extracting(appender -> ((ConsoleAppender<?>) appender).getTarget())
+                .containsExactly("System.err");
     }
 
     @Test
