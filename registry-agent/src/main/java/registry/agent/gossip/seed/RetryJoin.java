@@ -95,7 +95,7 @@ public final class RetryJoin {
     /**
      * Loads the member file and chooses the incarnation of this process.
      *
-     * @param resolver the DNS resolver, which is {@link InetAddress#getAllByName} except in tests
+     * @param resolver the DNS resolver, which tests replace
      * @param names the join addresses, as {@code host}, {@code host:port} or {@code [v6]:port}
      * @param autoJoin the cloud auto-join entries, which the caller starts and closes
      * @param port the port for addresses that do not specify one
