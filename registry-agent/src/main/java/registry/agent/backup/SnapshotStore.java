@@ -235,10 +235,10 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
 
     private void prune(String clusterId, Instant now) throws IOException {
         var files = new ArrayList<>(listSnapshots(clusterId));
-        // With a command, every start saves a snapshot. Keep only the first and the last one of an interval, or a
-        // crash loop would push older snapshots out of retention.
+        // With a command, every start saves a snapshot. Make room by deleting the previous one if that leaves a gap of
+        // less than an interval, or a crash loop would push all older snapshots out of retention.
         if (hasCommand()
-                && files.size() > 2
+                && files.size() > Math.max(2, config.retain())
                 && !hasPassed(config.interval(), files.get(2).time(), now)) {
             Files.deleteIfExists(files.remove(1).file);
         }

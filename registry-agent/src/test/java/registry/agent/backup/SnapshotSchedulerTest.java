@@ -232,6 +232,16 @@ class SnapshotSchedulerTest {
     }
 
     @Test
+    void restartWithCommandAndLongerIntervalDeletesNothingBelowRetentionCount() throws Exception {
+        save(scheduler(store(3, dir, "")), 2);
+
+        new SnapshotStore(new SnapshotAgentConfig(Duration.ofDays(1), 3, dir, "true"), dir)
+                .save(out -> out.write(archive), clock.now());
+
+        assertThat(files()).containsExactly(name(START), name(START.plus(HOUR)), name(clock.now()));
+    }
+
+    @Test
     void reportsMetricsOnlyOnOwner() throws Exception {
         Map<String, Double> gauges = new HashMap<>();
         var scheduler = scheduler(store(1, dir, ""));
