@@ -86,6 +86,23 @@ class WhyNodeTest {
         assertThat(result.code()).isEqualTo(code);
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "-node=other, true, 3, The health of other is unknown: failed to look up the node: status 500 (rpc error)",
+        "other, false, 2, The health of other is unknown: failed to look up the node: status 500 (rpc error)",
+        "gone, true, 2, Node gone has left"
+    })
+    void failedLookupDoesNotMeanThatNodeIsMissing(String argument, boolean hasLeader, int code, String firstLine) {
+        String name = argument.replace("-node=", "");
+        String summary = SUMMARY.replace("\"Leader\":true", "\"Leader\":" + hasLeader);
+        line.on("GET /v1/health/summary?service=" + name, 200, summary)
+                .on("GET /v1/internal/ui/node/" + name + "?stale=", 500, "rpc error");
+
+        var result = line.run("why", argument);
+        assertThat(result.out().lines()).first().isEqualTo(firstLine);
+        assertThat(result.code()).isEqualTo(code);
+    }
+
     @Test
     void nodeIsUnknownIfAclsHideData() {
         line.on("GET /v1/health/summary", 200, "{\"Leader\":true,\"Complete\":false}");

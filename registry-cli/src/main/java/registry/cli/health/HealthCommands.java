@@ -154,6 +154,12 @@ public final class HealthCommands {
                     .put("Complete", summary.complete()));
         } else if (isHidden) {
             new Line(state, "The health of " + name + " is unknown", ": no problem is visible").print(terminal);
+        } else if (node != null && !isFound && !node.lookupError().isEmpty()) {
+            new Line(
+                            state,
+                            "The health of " + name + " is unknown",
+                            ": failed to look up the node: " + node.lookupError())
+                    .print(terminal);
         } else {
             diagnosis.lines().forEach(line -> line.print(terminal));
         }
@@ -181,9 +187,11 @@ public final class HealthCommands {
     private static NodeDiagnosis diagnoseNode(
             String name, HealthSummary summary, HealthFormatter formatter, AgentConnection agent) {
         String path = UrlQuery.path("/v1/internal/ui/node/", name);
-        NodeInfo node = find(agent, path, new UrlQuery(), NodeInfo.class).orElse(null);
+        Response response = agent.send(WHY_ERROR, "GET", path, new UrlQuery().add("stale", ""), new byte[0]);
+        NodeInfo node = response.status() == 200 ? parse(WHY_ERROR, response.body(), NodeInfo.class) : null;
+        String error = response.status() < 500 ? "" : "status %d (%s)".formatted(response.status(), response.text());
         var query = new UrlQuery().add("limit", MAX_NODE_CHANGES).add("node", name);
-        return new NodeDiagnosis(name, summary, node, history(agent, query), formatter);
+        return new NodeDiagnosis(name, summary, node, error, history(agent, query), formatter);
     }
 
     private static ServiceDiagnosis diagnoseService(
