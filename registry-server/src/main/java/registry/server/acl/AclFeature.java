@@ -118,7 +118,12 @@ public final class AclFeature implements Feature {
     /** Starts replicating ACLs from the primary datacenter. */
     public static void startReplication(ServerContext server, PrimaryDatacenter primary) {
         replication(server).replicator = new AclReplicator(
-                primary, server.store(), server.internalProposer(), server.consensus()::isReadyLeader, server.clock());
+                server.config().datacenter(),
+                primary,
+                server.store(),
+                server.internalProposer(),
+                server.consensus()::isReadyLeader,
+                server.clock());
     }
 
     /** Returns the server's replicator, or null unless this is a secondary datacenter. */

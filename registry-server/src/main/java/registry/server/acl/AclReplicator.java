@@ -49,6 +49,7 @@ public final class AclReplicator implements AutoCloseable {
     /** How long a write that was forwarded to the primary datacenter waits for its result to be replicated back. */
     private static final long REPLICATION_WAIT_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
+    private final String datacenter;
     private final PrimaryDatacenter primary;
     private final StateStore store;
     private final Proposer proposer;
@@ -94,7 +95,13 @@ public final class AclReplicator implements AutoCloseable {
     private String lastComparedDigest = "";
 
     public AclReplicator(
-            PrimaryDatacenter primary, StateStore store, Proposer proposer, BooleanSupplier isLeader, Clock clock) {
+            String datacenter,
+            PrimaryDatacenter primary,
+            StateStore store,
+            Proposer proposer,
+            BooleanSupplier isLeader,
+            Clock clock) {
+        this.datacenter = datacenter;
         this.primary = primary;
         this.store = store;
         this.proposer = proposer;
@@ -170,8 +177,8 @@ public final class AclReplicator implements AutoCloseable {
             throw ApiException.rejected(("replication is paused because primary datacenter %s was recreated "
                             + "without its ACLs. Restore a snapshot there. Alternatively, to replace "
                             + "the replicated ACLs with the primary datacenter's current ACLs, run: "
-                            + "registry acl replication -accept")
-                    .formatted(primary.name()));
+                            + "registry acl replication -accept -datacenter=%s")
+                    .formatted(primary.name(), datacenter));
         }
     }
 

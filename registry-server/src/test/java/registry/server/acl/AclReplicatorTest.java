@@ -264,6 +264,7 @@ final class AclReplicatorTest {
             }
         };
         return new AclReplicator(
+                "dc1",
                 new PrimaryDatacenter("dc0", link, secret),
                 store,
                 proposer,
@@ -322,6 +323,7 @@ final class AclReplicatorTest {
         primary = server(emptyDir, ROOT);
         link.cut = false;
         await().until(() -> status("").lastErrorMessage().startsWith("replication is paused"));
+        assertThat(status("").lastErrorMessage()).endsWith("registry acl replication -accept -datacenter=dc1");
         assertThat(mayRead(secret)).isTrue();
 
         assertThatThrownBy(() -> write(secondary, secret, "PUT /v1/acl/replication", "", ""))
