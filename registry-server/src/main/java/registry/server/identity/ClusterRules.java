@@ -17,6 +17,7 @@ import registry.common.identity.MembershipView.State;
 import registry.common.identity.Recovery;
 import registry.common.identity.ServerStatus;
 import registry.common.identity.ServerStatus.Phase;
+import registry.common.os.ShellWords;
 import registry.server.identity.Bootstrap.Participant;
 import registry.server.state.FeatureLevels;
 
@@ -82,14 +83,13 @@ final class ClusterRules {
                         + "move %s to another location and start it again. To return to "
                         + "the old cluster instead: (1) save a snapshot of the recovered cluster, "
                         + "(2) stop all of its servers and move their data directories aside, "
-                        + "(3) only then run \"rm %s/%s\" on this server, and (4) start the stopped servers again")
+                        + "(3) only then run \"rm %s\" on this server, and (4) start the stopped servers again")
                 .formatted(
                         view.self().name(),
                         view.clusterId(),
                         view.notes().claims().getFirst().newClusterId(),
                         dataDir,
-                        dataDir,
-                        SUSPENSION_FILE);
+                        ShellWords.argument(dataDir + "/" + SUSPENSION_FILE));
     }
 
     private static boolean hasDiscoveryTimedOut(ClusterView view) {

@@ -256,6 +256,10 @@ final class IdentitySimulation {
                         process.forkRounds < 2 || hosts.stream().anyMatch(each -> each.disk.isRestoredImage),
                         "status reports a fork although no disk was rolled back");
                 check(process.leader == null || view.phase() != Phase.SUSPENDED, "a server with a leader is suspended");
+                check(
+                        view.phase() != Phase.SUSPENDED
+                                || process.status.problem().contains("rm '/my data/raft/suspended'"),
+                        "a suspended server suggests deleting another file");
                 return;
             }
         }
@@ -269,7 +273,7 @@ final class IdentitySimulation {
                 new ClusterView.Local(
                         "dc1",
                         new ClusterNotes.Server(disk.raftId, host.nodeId, host.name, host.address),
-                        "/data",
+                        "/my data",
                         host.expect,
                         AutopilotConfig.DEFAULT,
                         FailureTimeouts.DEFAULT,
