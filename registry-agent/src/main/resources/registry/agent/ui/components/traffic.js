@@ -11,8 +11,7 @@ import {
 import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';
 import {combinedStatus, urgency} from '../lib/status.js';
-import {serviceKey} from '../lib/summary.js';
-import {confirmed} from '../lib/summary.js';
+import {confirmed, serviceKey} from '../lib/summary.js';
 import {DocsLink} from './docs.js';
 import {Notice, Section} from './page.js';
 import {Status} from './status.js';
