@@ -600,14 +600,22 @@ class MainTest {
     }
 
     @Test
-    void destroysOnlyExistingSession() {
+    void confirmsDestructionOnlyOfExistingSession() {
         line.on("PUT /v1/session/destroy/s", 200, "true").on("GET /v1/session/info/s", 200, "[]");
-        var unknown = line.run("session", "destroy", "s");
-        assertThat(unknown.code()).isOne();
-        assertThat(unknown.err()).contains("session \"s\" does not exist");
+        check(line.run("session", "destroy", "s"), 0, "", "Warning: session \"s\" does not exist\n");
 
         line.on("GET /v1/session/info/s", 200, "[{\"ID\":\"s\"}]");
         check(line.run("session", "destroy", "s"), 0, "Session destroyed: s\n", "");
+    }
+
+    @Test
+    void failsToDestroySessionThatAclsHide() {
+        line.on("PUT /v1/session/destroy/s", 403, "Permission denied").on("GET /v1/session/info/s", 200, "[]");
+
+        var result = line.run("session", "destroy", "s");
+
+        assertThat(result.code()).isOne();
+        assertThat(result.err()).contains("Permission denied");
     }
 
     @ParameterizedTest

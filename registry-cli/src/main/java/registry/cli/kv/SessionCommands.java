@@ -48,12 +48,14 @@ public final class SessionCommands {
             throw CommandException.usageError("A session ID must be specified.");
         }
         String errorPrefix = "Error destroying the session";
-        // The API also reports success for an unknown session.
-        if (agent.getJson(errorPrefix, UrlQuery.path("/v1/session/info/", id)).isEmpty()) {
-            throw new CommandException("%s: session \"%s\" does not exist, or the token lacks session:write on its node"
-                    .formatted(errorPrefix, id));
-        }
+        // The API also reports success for an unknown session, but denies the request for one that ACLs hide.
+        boolean isUnknown = agent.getJson(errorPrefix, UrlQuery.path("/v1/session/info/", id))
+                .isEmpty();
         agent.call(errorPrefix, "PUT", UrlQuery.path("/v1/session/destroy/", id), new UrlQuery());
-        terminal.println("Session destroyed: " + id);
+        if (isUnknown) {
+            terminal.printError("Warning: session \"%s\" does not exist".formatted(id));
+        } else {
+            terminal.println("Session destroyed: " + id);
+        }
     }
 }
