@@ -11,6 +11,9 @@ _registry_cache=
 _registry_jvm_flags=
 _registry_user_flags=${REGISTRY_JAVA_OPTS-}
 
+# As Go does, treat a closed standard output as /dev/null. Writing to it would fail the command.
+true 2>/dev/null 9>&1 || exec >/dev/null
+
 # Sets $_registry_jdk_major and $_registry_jdk_build from the release file of the JDK in $1. Fails if $1 is not a JDK.
 read_release() {
     _registry_jdk_major=0 _registry_jdk_build=
@@ -119,8 +122,6 @@ exec_java() {
     _registry_main=$1 _registry_jar=$2
     shift 2
     set -f
-    # As Go does, treat a closed standard output as /dev/null. Writing to it would fail the command.
-    true 2>/dev/null 9>&1 || exec >/dev/null
     # Use one malloc arena to save memory.
     for_java MALLOC_ARENA_MAX "${MALLOC_ARENA_MAX:-1}"
     # Use UTF-8 and English system messages regardless of the locale. SystemError recognizes errors by their message.

@@ -285,9 +285,10 @@ class LauncherIT {
         assertThat(result.err()).isNotEmpty();
     }
 
-    @Test
-    void discardsOutputIfItIsClosed() throws Exception {
-        assertThat(start(Map.of(), List.of("sh", "-c", "\"$0\"/bin/registry keygen >&-", HOME.toString())))
+    @ParameterizedTest
+    @ValueSource(strings = {"registry version", "registry keygen"})
+    void discardsOutputIfItIsClosed(String command) throws Exception {
+        assertThat(start(Map.of(), List.of("sh", "-c", "\"$0\"/bin/" + command + " >&-", HOME.toString())))
                 .isEqualTo(new Result(0, "", ""));
     }
 
