@@ -114,6 +114,7 @@ class FlagValuesTest {
                     acl token create -policy-name=p | true -secret=4711 | takes no arguments
                     acl token update -id=ID         | -var=name:web     | -var has no effect
                     kv put k                        | -session=s        | -session has no effect
+                    kv put k                        | -modify-index=1   | -modify-index has no effect
                     catalog services -node=n1       | -node-meta=a=b    | -node-meta has no effect
                     """)
     void warnsOfWordsThatConsulIgnores(String command, String ignored, String warning) throws IOException {

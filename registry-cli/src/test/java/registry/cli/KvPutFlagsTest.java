@@ -43,7 +43,6 @@ class KvPutFlagsTest {
                     -cas -modify-index=1 -acquire -session=s | only one of -cas, -acquire and -release
                     -cas -release -session=s                 | only one of -cas, -acquire and -release
                     -acquire -release -session=s             | only one of -cas, -acquire and -release
-                    -modify-index=1                          | -modify-index without -cas
                     """)
     void writesNothingIfConditionWouldBeDropped(String flags, String error) throws IOException {
         try (var line = new CommandLine()) {

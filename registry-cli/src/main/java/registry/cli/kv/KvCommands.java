@@ -128,8 +128,8 @@ public final class KvCommands {
         if ((cas && (acquire || release)) || (acquire && release)) {
             throw new CommandException("Error! Specify only one of -cas, -acquire and -release");
         }
-        if (!flags.isGiven("cas") && !flags.get("modify-index", "0").equals("0")) {
-            throw new CommandException("Cannot specify -modify-index without -cas!");
+        if (!cas && !flags.get("modify-index", "0").equals("0")) {
+            terminal.printError("Warning: -modify-index has no effect without -cas");
         }
         String session = flags.get("session");
         if ((acquire || release) && session.isEmpty()) {
