@@ -1,6 +1,9 @@
 package registry.cli;
 
+import java.io.BufferedOutputStream;
 import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -54,6 +57,7 @@ import registry.common.os.HostEnvironment;
 /** The entry point of {@code registry}: finds the subcommand and passes its arguments to it. */
 public final class Main {
     private static final int NO_SUCH_COMMAND = 127;
+    private static final int PIPE_CAPACITY_BYTES = 64 << 10;
     private static final Set<String> HELP = Set.of("-h", "-help", "--help");
     private static final Set<String> VERSION = Set.of("-v", "-version", "--version");
 
@@ -138,8 +142,8 @@ public final class Main {
         ACTIONS.put("keygen", KeyringCommands::keygen);
         ACTIONS.put("keyring", KeyringCommands::run);
         ACTIONS.put("kv delete", KvCommands::remove);
-        ACTIONS.put("kv export", KvCommands::export);
-        ACTIONS.put("kv get", KvCommands::read);
+        ACTIONS.put("kv export", backup(KvCommands::export));
+        ACTIONS.put("kv get", backup(KvCommands::read));
         ACTIONS.put("kv import", KvCommands::importEntries);
         ACTIONS.put("kv put", KvCommands::write);
         ACTIONS.put("leave", MemberCommands::leave);
@@ -163,7 +167,7 @@ public final class Main {
         ACTIONS.put("session destroy", SessionCommands::destroy);
         ACTIONS.put("session list", SessionCommands::list);
         ACTIONS.put("setup", SetupCommand::run);
-        ACTIONS.put("snapshot decode", SnapshotCommands::decode);
+        ACTIONS.put("snapshot decode", backup(SnapshotCommands::decode));
         ACTIONS.put("snapshot inspect", SnapshotCommands::inspect);
         ACTIONS.put("snapshot restore", SnapshotCommands::restore);
         ACTIONS.put("snapshot save", SnapshotCommands::save);
@@ -175,6 +179,29 @@ public final class Main {
         ACTIONS.put("version", VersionCommand::run);
         ACTIONS.put("watch", WatchCommand::run);
         ACTIONS.put("why", HealthCommands::why);
+    }
+
+    /**
+     * Returns the action for a command whose output may be a backup, and which therefore also fails if the reader of a
+     * pipe has exited early. Output that fits in the pipe is written at once, so that {@code head} does not make the
+     * command fail at random.
+     */
+    private static Action backup(Action action) {
+        return (flags, terminal, agent) -> {
+            var buffer = new BufferedOutputStream(terminal.out(), PIPE_CAPACITY_BYTES);
+            var out = new PrintStream(buffer, false, StandardCharsets.UTF_8) {
+                @Override
+                public void flush() {}
+            };
+            try {
+                action.run(flags, terminal.withOut(out), agent);
+            } finally {
+                buffer.flush();
+            }
+            if (terminal.out().checkError()) {
+                throw new CommandException("");
+            }
+        };
     }
 
     /**

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.FileOutputStream;
+import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.Channels;
@@ -24,6 +25,10 @@ import registry.api.json.Json;
 import registry.cli.terminal.Progress;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.StandardOutput;
+import registry.server.fsm.Fsm;
+import registry.server.snapshot.ArchiveInfo;
+import registry.server.snapshot.SnapshotArchive;
+import registry.server.state.State;
 
 /** Tests color, progress and JSON output, and the exit codes of {@code why}. */
 class OutputTest {
@@ -215,22 +220,57 @@ class OutputTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"kv export, 1", "kv get k, 0", "kv get -recurse k, 0", "monitor, 0", "-help, 0"})
-    void failsOnFullDiskButOnlyExportFailsIfReaderHasExited(String command, int codeWithoutReader) throws IOException {
-        String pairs = "[{\"Key\": \"k\", \"Value\": \"dg==\"}]";
-        for (String path : List.of("kv/?recurse=", "kv/k", "kv/k?recurse=", "agent/monitor?loglevel=INFO")) {
-            line.on("GET /v1/" + path, 200, pairs);
+    @CsvSource({
+        "kv export, 1",
+        "kv get k, 1",
+        "kv get -recurse -format=json k, 1",
+        "snapshot decode SNAPSHOT, 1",
+        "monitor, 0",
+        "-help, 0"
+    })
+    void failsOnFullDiskButOnlyBackupFailsIfReaderHasExited(String command, int codeWithoutReader) throws Exception {
+        Path snapshot = directory.resolve("backup.snap");
+        try (var archive = Files.newOutputStream(snapshot)) {
+            var info = new ArchiveInfo("1-7-0", 7, 1, SnapshotArchive.VERSION, "dc1", "n1", "cluster");
+            SnapshotArchive.write(info, State.empty(), Fsm.TABLES, archive);
         }
+        String[] args = command.replace("SNAPSHOT", snapshot.toString()).split(" ");
+        serveKey();
         Pipe pipe = Pipe.open();
         pipe.source().close();
 
         try (var full = new StandardOutput(new FileOutputStream("/dev/full"));
                 var unread = new StandardOutput(Channels.newOutputStream(pipe.sink()))) {
-            var onFullDisk = line.runWith(InputStream.nullInputStream(), full, command.split(" "));
+            var onFullDisk = line.runWith(InputStream.nullInputStream(), full, args);
             assertThat(onFullDisk.code()).isOne();
             assertThat(onFullDisk.err()).isEqualTo("Error writing to standard output: No space left on device\n");
-            assertThat(line.runWith(InputStream.nullInputStream(), unread, command.split(" ")))
+            assertThat(line.runWith(InputStream.nullInputStream(), unread, args))
                     .isEqualTo(new CommandLine.Result(codeWithoutReader, "", ""));
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"kv export", "kv get k", "kv get -recurse k"})
+    void smallBackupSucceedsIfReaderExitsAfterFirstWrite(String command) throws IOException {
+        serveKey();
+        Pipe pipe = Pipe.open();
+        var head = new FilterOutputStream(Channels.newOutputStream(pipe.sink())) {
+            @Override
+            public void write(byte[] bytes, int offset, int length) throws IOException {
+                out.write(bytes, offset, length);
+                pipe.source().close();
+            }
+        };
+
+        try (var output = new StandardOutput(head)) {
+            assertThat(line.runWith(InputStream.nullInputStream(), output, command.split(" ")))
+                    .isEqualTo(new CommandLine.Result(0, "", ""));
+        }
+    }
+
+    private void serveKey() {
+        for (String path : List.of("kv/?recurse=", "kv/k", "kv/k?recurse=", "agent/monitor?loglevel=INFO")) {
+            line.on("GET /v1/" + path, 200, "[{\"Key\": \"k\", \"Value\": \"dg==\"}]");
         }
     }
 }

@@ -207,10 +207,6 @@ public final class KvCommands {
             });
         }
         terminal.println(delimiter.get().equals("[\n") ? "[]" : "\n]");
-        if (out.checkError()) {
-            // An export is a backup, so it also fails if the reader of a pipe has exited early.
-            throw new CommandException("");
-        }
     }
 
     public static void importEntries(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {

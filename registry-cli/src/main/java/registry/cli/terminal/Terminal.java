@@ -28,6 +28,10 @@ public record Terminal(
         Map<String, String> environment,
         boolean isOutTty,
         boolean isErrTty) {
+    public Terminal withOut(PrintStream newOut) {
+        return new Terminal(in, newOut, err, environment, isOutTty, isErrTty);
+    }
+
     /** Returns an environment variable, or "" if it is not set. */
     public String variable(String name) {
         return environment.getOrDefault(name, "");
