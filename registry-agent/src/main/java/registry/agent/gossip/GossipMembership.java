@@ -13,6 +13,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.SortedMap;
@@ -361,7 +362,8 @@ public final class GossipMembership implements Membership {
 
     private void awaitAcceptance() throws IOException {
         try {
-            List<Seed> joined = options.startJoin().isEmpty() ? List.of() : dialer.dialAll(options.startJoin());
+            List<Seed> joined =
+                    options.startJoin().isEmpty() ? List.of() : flatten(dialer.dialAll(options.startJoin()));
             awaitNameCheck();
             if (!joined.isEmpty()) {
                 joinTargets.requireSameDatacenter(joined);
@@ -559,7 +561,8 @@ public final class GossipMembership implements Membership {
     @Override
     public int join(List<String> addresses) {
         opened.join();
-        List<Seed> reachable = dialer.dialAll(addresses);
+        Map<String, List<Seed>> dialed = dialer.dialAll(addresses);
+        List<Seed> reachable = flatten(dialed);
         reachable.forEach(joinTargets::expectResponse);
         protocol.accept(new ProtocolEvent.Join(reachable));
         seeds.tryWrite();
@@ -576,12 +579,25 @@ public final class GossipMembership implements Membership {
         listeners.remove(check);
         try {
             return joinTargets.requireSameDatacenter(reachable);
-        } catch (ApiException e) {
-            addresses.forEach(seeds::remove);
+        } finally {
+            forgetOtherDatacenters(dialed);
+        }
+    }
+
+    private void forgetOtherDatacenters(Map<String, List<Seed>> dialed) {
+        List<String> foreign = dialed.entrySet().stream()
+                .filter(entry -> entry.getValue().stream().allMatch(joinTargets::isInOtherDatacenter))
+                .map(Map.Entry::getKey)
+                .toList();
+        if (!foreign.isEmpty()) {
+            foreign.forEach(seeds::remove);
             seeds.tryWrite();
             seedFinder.wake();
-            throw e;
         }
+    }
+
+    private static List<Seed> flatten(Map<String, List<Seed>> dialed) {
+        return dialed.values().stream().flatMap(List::stream).toList();
     }
 
     @Override

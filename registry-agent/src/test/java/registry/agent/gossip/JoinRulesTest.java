@@ -27,6 +27,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.member.TestRecords;
 import registry.agent.gossip.seed.RetryJoin;
@@ -62,16 +64,23 @@ class JoinRulesTest {
         }
     }
 
-    @Test
-    void onlySuccessfulJoinIsRemembered() throws Exception {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void onlySuccessfulJoinIsRemembered(boolean inOneRequest) throws Exception {
         int local = freePort();
         int foreign = freePort();
         Path memory = directory.resolve("members.json");
         try (var n1 = start(node("n1", freePort()).withMemberFile(memory));
                 var _ = start(node("n2", local));
                 var _ = start(config(node("n3", foreign), "dc2", LOOPBACK))) {
-            n1.join(List.of("127.0.0.1:" + local));
-            assertThatThrownBy(() -> n1.join(List.of("127.0.0.1:" + foreign))).hasMessageContaining("wrong datacenter");
+            if (inOneRequest) {
+                assertThat(n1.join(List.of("127.0.0.1:" + local, "127.0.0.1:" + foreign)))
+                        .isOne();
+            } else {
+                n1.join(List.of("127.0.0.1:" + local));
+                assertThatThrownBy(() -> n1.join(List.of("127.0.0.1:" + foreign)))
+                        .hasMessageContaining("wrong datacenter");
+            }
 
             assertThat(n1.joinAddresses()).containsExactly("127.0.0.1:" + local);
             assertThat(Json.read(Files.readAllBytes(memory), RetryJoin.MemberFile.class)

@@ -8,7 +8,9 @@ import java.net.NoRouteToHostException;
 import java.net.SocketTimeoutException;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import registry.agent.gossip.encryption.GossipSockets;
 import registry.agent.gossip.protocol.Seed;
@@ -24,13 +26,13 @@ import registry.common.net.IpAddresses;
  */
 public record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
     /**
-     * Connects to each address in turn, and returns the addresses at which an agent responded. A host name stands for
-     * all of its IP addresses. Blocks until all addresses have been tried.
+     * Connects to each address in turn, and returns the seeds at which an agent responded, by requested address. A host
+     * name stands for all of its IP addresses. Blocks until all addresses have been tried.
      *
      * @throws ApiException if no agent responded. The message contains one error for each address.
      */
-    public List<Seed> dialAll(List<String> addresses) {
-        List<Seed> reachable = new ArrayList<>();
+    public Map<String, List<Seed>> dialAll(List<String> addresses) {
+        Map<String, List<Seed>> reachable = new LinkedHashMap<>();
         List<String> errors = new ArrayList<>();
         for (String address : addresses) {
             List<InetSocketAddress> targets;
@@ -43,7 +45,7 @@ public record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
             for (InetSocketAddress target : targets) {
                 try {
                     dial(target);
-                    reachable.add(Seed.joinAddress(target));
+                    reachable.computeIfAbsent(address, _ -> new ArrayList<>()).add(Seed.joinAddress(target));
                     seeds.add(address);
                 } catch (IOException e) {
                     errors.add(e.getMessage());

@@ -101,6 +101,12 @@ public final class JoinTargets {
         return joined.size() - errors.size();
     }
 
+    /** Returns whether a node of another datacenter has responded at a join address. */
+    public boolean isInOtherDatacenter(Seed seed) {
+        MemberRecord responder = nodeAt(seed.addressText());
+        return responder != null && isInOtherDatacenter(responder);
+    }
+
     private boolean isInOtherDatacenter(MemberRecord member) {
         return !member.datacenter().equals(datacenter);
     }

@@ -41,7 +41,9 @@ class JoinDialerTest {
         InetAddress second = InetAddress.ofLiteral("127.0.0.3");
         try (var _ = start(node("n1", port));
                 var _ = start(config(node("n2", port), "dc1", second))) {
-            assertThat(dialer.dialAll(List.of("unknown.test", NAME)))
+            var reachable = dialer.dialAll(List.of("unknown.test", NAME));
+            assertThat(reachable).containsOnlyKeys(NAME);
+            assertThat(reachable.get(NAME))
                     .extracting(Seed::addressText)
                     .containsExactly("127.0.0.1:" + port, "127.0.0.3:" + port);
             assertThat(dialer.seeds().names()).containsExactly(NAME);
