@@ -13,6 +13,7 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -80,6 +81,62 @@ final class ConsulDataIT {
             assertThat(keys(agent)).isEqualTo(308);
             assertThat(agent.get("/v1/agent/service/web-1").text()).contains("\"Port\":8080");
         }
+    }
+
+    @Test
+    void restoredNodesBelongToTheTargetDatacenter() throws Exception {
+        String key = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+        Path data = dataDirWithoutDatacenters();
+        AgentPorts westPorts = AgentPorts.free();
+        try (AgentProcess west = AgentProcess.agent()
+                        .ports(westPorts)
+                        .with("datacenter", "west")
+                        .with("encrypt", key)
+                        .start();
+                AgentProcess east = AgentProcess.agent()
+                        .with("datacenter", "east")
+                        .with("encrypt", key)
+                        .with("retry_join_wan", List.of("127.0.0.1:" + westPorts.rpc()))
+                        .start()) {
+            Awaitility.await()
+                    .until(() -> east.get("/v1/catalog/datacenters").text().contains("west"));
+
+            Launcher.Result remote = east.cli(
+                    "snapshot",
+                    "restore",
+                    "-datacenter=west",
+                    data.resolve("old.snap").toString());
+            Launcher.Result local = east.cli("snapshot", "restore", data.toString());
+
+            assertThat(List.of(remote.exit(), local.exit()))
+                    .as(remote.err() + local.err())
+                    .containsOnly(0);
+            assertThat(List.of(west, east))
+                    .extracting(agent ->
+                            Set.copyOf(agent.getJson("/v1/catalog/nodes").findValuesAsText("Datacenter")))
+                    .containsExactly(Set.of("west"), Set.of("east"));
+        }
+    }
+
+    /**
+     * Returns a data directory whose nodes have no datacenter, as in the snapshots of Consul 1.7. It also contains the
+     * same state as the archive {@code old.snap}.
+     */
+    private Path dataDirWithoutDatacenters() {
+        Path data = dataDir("plain");
+        String script = """
+                mkdir "$1/raft/snapshots/newest"
+                tar -xzf "$0" -C "$1/raft/snapshots/newest"
+                cd "$1/raft/snapshots/newest"
+                LC_ALL=C sed -i s/Datacenter/Unknownkey/g state.bin
+                sed -i 's/"Index":[0-9]*/"Index":1000/' meta.json
+                sha256sum meta.json state.bin >SHA256SUMS
+                tar -czf ../../../old.snap meta.json state.bin SHA256SUMS
+                """;
+        Launcher.Result edited = Launcher.run(
+                List.of("sh", "-ec", script, FILES.resolve("plain.snap").toString(), data.toString()), Map.of(), "");
+        assertThat(edited.exit()).as(edited.err()).isZero();
+        return data;
     }
 
     /** Writes the file in which Consul stores the maintenance mode of a node or service. */

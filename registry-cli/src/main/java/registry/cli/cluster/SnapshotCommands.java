@@ -157,16 +157,22 @@ public final class SnapshotCommands {
      */
     private static String restore(AgentConnection agent, Path from, Flags flags) {
         return Files.isDirectory(from)
-                ? restoreDirectory(agent, from, flags.nonEmpty("datacenter", "dc1"))
+                ? restoreDirectory(agent, from, flags.get("datacenter"))
                 : agent.upload(RESTORE_FAILED, "/v1/snapshot", from).text().strip();
     }
 
-    private static String restoreDirectory(AgentConnection agent, Path directory, String datacenter) {
+    private static String restoreDirectory(AgentConnection agent, Path directory, String selectedDatacenter) {
         try {
             if (!ConsulState.isAt(directory)) {
                 throw new CommandException(
                         "%s: %s is not the data directory of a Consul server".formatted(RESTORE_FAILED, directory));
             }
+            // The agent lists its own datacenter first.
+            String datacenter = selectedDatacenter.isEmpty()
+                    ? agent.getJson(RESTORE_FAILED, "/v1/catalog/datacenters")
+                            .path(0)
+                            .asText()
+                    : selectedDatacenter;
             ConsulState.Imported imported = ConsulState.open(directory).convert(datacenter);
             upload(agent, imported::writeTo);
             return imported.report().text();

@@ -13,6 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.agent.http.route.ApiRequest;
+import registry.agent.http.route.RequestTarget;
 import registry.agent.http.route.RequiredPermission;
 import registry.agent.http.route.RouteTable;
 import registry.api.ApiException;
@@ -34,7 +35,7 @@ final class SnapshotRoutes {
     private static final String PATH = "/v1/snapshot";
 
     private final ForwardingHandler forwarder;
-    private final String datacenter;
+    private final String localDatacenter;
 
     /** The directory for uploaded archives. */
     private final Path dataDir;
@@ -45,7 +46,7 @@ final class SnapshotRoutes {
 
     SnapshotRoutes(ForwardingHandler forwarder, AgentConfig config, Path dataDir) {
         this.forwarder = forwarder;
-        this.datacenter = config.node().datacenter();
+        this.localDatacenter = config.node().datacenter();
         this.dataDir = dataDir;
     }
 
@@ -69,12 +70,14 @@ final class SnapshotRoutes {
         // Nothing is staged yet, so drop() serves only as a permission check. It denies an
         // unauthorized client before that client uploads the archive.
         restore.drop();
+        String selected = RequestTarget.datacenter(request);
+        String datacenter = selected.isEmpty() ? localDatacenter : selected;
         Path file = DiskIo.call(this::createUploadFile);
         Optional<String> report;
         try {
             InputStream upload = request.upload();
             DiskIo.run(() -> receive(upload, file));
-            report = DiskIo.call(() -> convertConsulSnapshot(file));
+            report = DiskIo.call(() -> convertConsulSnapshot(file, datacenter));
             restore.checkHeaps(DiskIo.call(() -> verify(file)), DiskIo.call(() -> Files.size(file)));
             try (InputStream in = Files.newInputStream(file)) {
                 restore.run(in);
@@ -89,7 +92,7 @@ final class SnapshotRoutes {
      * If the file is a Consul snapshot, converts it in place and returns the import report. Otherwise leaves the file
      * unchanged and returns empty.
      */
-    private Optional<String> convertConsulSnapshot(Path file) {
+    private static Optional<String> convertConsulSnapshot(Path file, String datacenter) {
         Path translated = Path.of(file + ".translated");
         try {
             if (!ConsulState.isAt(file)) {
