@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.token.AgentTokenType;
 import registry.api.ApiException;
@@ -42,6 +44,7 @@ class RequestTokenTest {
     private final Semaphore refreshes = new Semaphore(0);
 
     private volatile Set<String> validTokens = Set.of("valid", LONG_TOKEN);
+    private volatile DefaultPolicy defaultPolicy = DefaultPolicy.ALLOW;
     private volatile boolean isOutage;
 
     @AutoClose
@@ -67,7 +70,7 @@ class RequestTokenTest {
         if (!validTokens.contains(request.token())) {
             throw new ApiException(ApiException.Kind.FORBIDDEN, ErrorTexts.ACL_NOT_FOUND);
         }
-        return ApiResponse.json(Json.write(new ResolvedToken("a", List.of(), DefaultPolicy.ALLOW, "")))
+        return ApiResponse.json(Json.write(new ResolvedToken("a", List.of(), defaultPolicy, "")))
                 .withIndex(1);
     }
 
@@ -100,6 +103,23 @@ class RequestTokenTest {
         api.send("PUT", "/v1/agent/service/register", service, "Authorization: Bearer " + LONG_TOKEN + "yyy");
 
         assertThat(writes).extracting(ServerRequest::token).contains(LONG_TOKEN).isSubsetOf("", LONG_TOKEN);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"ALLOW, 200", "DENY, 403"})
+    void settingAgentTokenNeedsPermissionBeforeAgentHasNoticedAcls(DefaultPolicy policy, int status)
+            throws IOException {
+        defaultPolicy = policy;
+        byte[] body = Json.write(Map.of("Token", "new"));
+        try (var unaware = new TestApi(TestApi.config("{}"), this::respond)) {
+            unaware.http.start();
+
+            assertThat(unaware.send("PUT", "/v1/agent/token/agent_recovery?token=valid", body)
+                            .status())
+                    .isEqualTo(status);
+            assertThat(unaware.tokens.secret(AgentTokenType.AGENT_RECOVERY).isPresent())
+                    .isEqualTo(status == 200);
+        }
     }
 
     @Test

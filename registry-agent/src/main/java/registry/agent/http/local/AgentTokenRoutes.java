@@ -15,6 +15,9 @@ import registry.api.ApiException;
 import registry.api.compat.RequestBodyDecoder;
 import registry.api.json.Json;
 import registry.common.acl.AclDenials;
+import registry.common.acl.Authorizer;
+import registry.common.acl.Permission;
+import registry.common.acl.ResolvedToken;
 import registry.common.acl.Resource;
 import registry.common.os.DurableFiles;
 import registry.rpc.ApiResponse;
@@ -26,8 +29,10 @@ import registry.server.acl.AclEndpoint;
 /**
  * The endpoints that set this agent's ACL tokens and list recent ACL denials. The token endpoints are compatible with
  * Consul 1.9.8.
+ *
+ * @param node the name of this agent's node
  */
-record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens, LocalState local) {
+record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens, LocalState local, String node) {
     void addTo(RouteTable.Builder table) {
         table.with(RequiredPermission.write(Resource.AGENT)).add("PUT", "/v1/agent/token/", this::set);
         table.with(RequiredPermission.SERVERS).add("GET", "/v1/acl/denials", this::denials);
@@ -40,7 +45,8 @@ record AgentTokenRoutes(ServerClient serverClient, AgentTokens tokens, LocalStat
     private ApiResponse set(ApiRequest request) throws InterruptedException {
         if (request.aclCache() == null) {
             // This query fails unless the servers have enabled ACLs, which this agent may not have noticed yet.
-            query(AclEndpoint.GRANT, request);
+            ResolvedToken caller = Json.read(query(AclEndpoint.GRANT, request), ResolvedToken.class);
+            new Authorizer(caller.accessorId(), caller.rules()).require(Permission.write(Resource.AGENT, node));
         }
         AgentTokenType type = AgentTokenType.of(request.rest()).orElse(null);
         if (type == null) {

@@ -22,7 +22,9 @@ public final class LocalRoutes {
             Metrics metrics) {
         AgentConfig config = current.get();
         new AgentRoutes(config, serverClient, membership, control).addTo(table);
-        new AgentTokenRoutes(serverClient, control.tokens(), local).addTo(table);
+        new AgentTokenRoutes(
+                        serverClient, control.tokens(), local, config.node().name())
+                .addTo(table);
         new AgentServiceRoutes(config, local).addTo(table);
         new AgentCheckRoutes(local).addTo(table);
         new AgentMetricsRoutes(metrics).addTo(table);
