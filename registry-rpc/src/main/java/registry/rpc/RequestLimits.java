@@ -71,6 +71,14 @@ public record RequestLimits(BodyLimits bodies) {
     }
 
     /**
+     * Truncates a secret from a client or a definition to the length that servers accept. Some proxies add large bearer
+     * tokens, and those must not cause errors while ACLs are disabled.
+     */
+    public static String truncateToken(String secret) {
+        return Strings.truncate(secret, MAX_TOKEN_LENGTH);
+    }
+
+    /**
      * Rejects a string that is longer than {@code maxLength} characters.
      *
      * @param field the name of the request field that contains the string, for use in the error message

@@ -105,6 +105,25 @@ class RequestTokenTest {
         assertThat(writes).extracting(ServerRequest::token).contains(LONG_TOKEN).isSubsetOf("", LONG_TOKEN);
     }
 
+    @Test
+    void oversizedTokenInRegistrationIsTruncated() throws IOException {
+        byte[] service = Json.write(Map.of("Name", "web", "Token", LONG_TOKEN + "yyy"));
+
+        api.send("PUT", "/v1/agent/service/register?token=valid", service);
+
+        assertThat(writes).extracting(ServerRequest::token).contains(LONG_TOKEN).isSubsetOf("", LONG_TOKEN);
+    }
+
+    @Test
+    void oversizedTokenOfAliasCheckIsTruncated() throws IOException {
+        byte[] check = Json.write(Map.of("Name", "alias", "AliasNode", "other", "Token", LONG_TOKEN + "yyy"));
+
+        api.send("PUT", "/v1/agent/check/register?token=valid", check);
+
+        await().untilAsserted(() ->
+                assertThat(writes).extracting(ServerRequest::token).contains(LONG_TOKEN));
+    }
+
     @ParameterizedTest
     @CsvSource({"ALLOW, 200", "DENY, 403"})
     void settingAgentTokenNeedsPermissionBeforeAgentHasNoticedAcls(DefaultPolicy policy, int status)

@@ -6,7 +6,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
-import registry.api.json.Strings;
 import registry.rpc.RequestLimits;
 
 /** A parser that extracts the ACL token from the query parameters or headers of an HTTP request. */
@@ -18,15 +17,12 @@ public final class RequestTokenParser {
     /**
      * Returns the token secret of a request, or empty if there is none. The sources are, in order of precedence, the
      * {@code token} parameter, the {@code X-Consul-Token} header and the bearer token.
-     *
-     * <p>An oversized secret is truncated instead of rejected. Some proxies add large bearer tokens, and those must not
-     * cause errors while ACLs are disabled.
      */
     public static Optional<String> parse(QueryString query, UnaryOperator<@Nullable String> headers) {
         return nonEmpty(query.first("token"))
                 .or(() -> nonEmpty(asUtf8(headers.apply("X-Consul-Token"))))
                 .or(() -> bearerToken(asUtf8(headers.apply("Authorization"))))
-                .map(secret -> Strings.truncate(secret, RequestLimits.MAX_TOKEN_LENGTH));
+                .map(RequestLimits::truncateToken);
     }
 
     /** Jetty decodes headers as ISO-8859-1, but a configured secret can be any string, and clients send UTF-8. */
