@@ -120,10 +120,6 @@ public final class ConfigFile {
 
     private @Nullable String validate(Structure structure, Path dataDir, UnaryOperator<Path> candidate)
             throws IOException {
-        String sharedSocket = GlobalSection.sharedSocketError(structure.text());
-        if (sharedSocket != null) {
-            return sharedSocket;
-        }
         Path directory = Files.createTempDirectory("registry-haproxy");
         try {
             for (String map : structure.routes().files().keySet()) {

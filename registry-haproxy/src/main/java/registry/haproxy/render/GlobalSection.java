@@ -2,14 +2,11 @@ package registry.haproxy.render;
 
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.HashMap;
+import java.util.Base64;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import registry.common.util.Sha256;
 import registry.haproxy.config.ConfigTemplate;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
@@ -17,8 +14,11 @@ import registry.haproxy.runtime.AdminSocket;
 
 /** The user's global directives from all sources, and the lines that depend on them. */
 final class GlobalSection {
-    private static final Pattern SECTION_OR_SOCKET = Pattern.compile(
-            "(?m)^(?:frontend|peers) (\\S+?)(?::standby)?$|^ +bind (\\S+/registry-\\p{XDigit}+\\.sock) ");
+    /**
+     * The number of Base64 characters in a socket's name. The path's length is limited, but HAProxy accepts two
+     * frontends on one socket, so a client that names a published service must be unable to find a collision.
+     */
+    private static final int SOCKET_HASH_LENGTH = 13;
 
     private final HaproxyConfig haproxy;
     private final boolean hasOtherFiles;
@@ -111,34 +111,12 @@ final class GlobalSection {
     List<Path> sockets(String text) {
         Path socket = haproxy.installation().socket();
         String prefix = Pattern.quote(socket.resolveSibling("registry-").toString());
-        Stream<Path> internal = Pattern.compile("bind (" + prefix + "\\p{XDigit}+\\.sock)")
+        Stream<Path> internal = Pattern.compile("bind (" + prefix + "[\\w-]+) mode ")
                 .matcher(text)
                 .results()
                 .map(bind -> Path.of(bind.group(1)));
         return Stream.concat(AdminSocket.missing(socket, directives).stream(), internal)
                 .toList();
-    }
-
-    /**
-     * Returns an error if two frontends of a rendered configuration bind the same internal socket, which HAProxy would
-     * accept, or else null. A socket's hash is short to fit the limit on its path, so the name of a published service
-     * can be chosen to collide with another.
-     */
-    static @Nullable String sharedSocketError(String text) {
-        Map<String, String> owners = new HashMap<>();
-        String section = "";
-        for (MatchResult line : SECTION_OR_SOCKET.matcher(text).results().toList()) {
-            if (line.group(1) != null) {
-                section = line.group(1);
-                continue;
-            }
-            String other = owners.putIfAbsent(line.group(2), section);
-            if (other != null) {
-                return "%s and %s would share the socket %s; rename the service, or change the frontend's bind"
-                        .formatted(other, section, line.group(2));
-            }
-        }
-        return null;
     }
 
     private String socketDirectory() {
@@ -151,6 +129,7 @@ final class GlobalSection {
     private String socketFile(String name) {
         String identity =
                 haproxy.installation().config() + " " + haproxy.installation().socket() + " " + name;
-        return "/registry-" + Sha256.hex(identity.getBytes(StandardCharsets.UTF_8), 4) + ".sock";
+        byte[] hash = Sha256.newDigest().digest(identity.getBytes(StandardCharsets.UTF_8));
+        return "/registry-" + Base64.getUrlEncoder().encodeToString(hash).substring(0, SOCKET_HASH_LENGTH);
     }
 }

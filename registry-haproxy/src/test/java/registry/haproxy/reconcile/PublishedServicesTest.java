@@ -8,11 +8,9 @@ import com.sun.net.httpserver.HttpServer;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,7 +26,6 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.task.Clock;
-import registry.common.util.Sha256;
 import registry.haproxy.RealHaproxy;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.DesiredState;
@@ -168,28 +165,6 @@ class PublishedServicesTest {
         // Reloading the configuration retries the service, which is rejected again.
         published.updateConfig(served.with(List.of(), List.of()), Map.of());
         assertThat(served.services()).hasSize(5);
-    }
-
-    /** A client that can register services can search for such a name. */
-    @Test
-    void serviceWhoseNameHashesToSocketOfAnotherIsNotPublished() {
-        Map<String, String> nameByHash = new HashMap<>();
-        String name = null;
-        String victim = null;
-        while (victim == null) {
-            name = "s" + nameByHash.size();
-            String identity = "%1$s/haproxy.cfg %1$s/ha.sock web:public:NAME.org:%2$s:dc2".formatted(directory, name);
-            victim = nameByHash.put(Sha256.hex(identity.getBytes(StandardCharsets.UTF_8), 4), name);
-        }
-        published.updateConfig(config("public, backup: dc2"), Map.of());
-        List<String> before = list(victim);
-
-        assertThat(list(victim, name)).hasSize(2).isEqualTo(before);
-        assertThat(served.unpublishedServices())
-                .singleElement()
-                .asString()
-                .startsWith(name + ": ")
-                .contains("socket");
     }
 
     /** Queries must reuse the connection to the agent, because each new connection may require a TLS handshake. */

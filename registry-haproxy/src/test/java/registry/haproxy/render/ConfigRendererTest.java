@@ -15,6 +15,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -26,6 +27,7 @@ import registry.haproxy.RealHaproxy;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ConfigTemplate;
 import registry.haproxy.config.ControllerConfig;
 
 @Tag("verify")
@@ -204,6 +206,15 @@ class ConfigRendererTest {
     void frontendsOnOnePortAndDifferentInterfacesHaveTheirOwnSockets() {
         ControllerConfig config = config("  a: {bind: ':80 interface eth0'}\n  b: {bind: ':80 interface eth1'}");
         assertThat(new ConfigRenderer(config).sockets()).hasSize(3).doesNotHaveDuplicates();
+    }
+
+    /** A client that can register a published service could otherwise search for a name that shares a socket. */
+    @Test
+    void manyNamesHaveDifferentSockets() {
+        var global = new GlobalSection(config("  web: {}").haproxy(), new ConfigTemplate(""), "");
+        int names = 300_000;
+        Stream<String> sockets = IntStream.range(0, names).mapToObj(i -> global.internalAddress("s" + i));
+        assertThat(sockets.distinct().count()).isEqualTo(names);
     }
 
     /** Containers can have the same configuration path and addresses, and share a volume for their sockets. */
