@@ -204,11 +204,7 @@ public final class ConfigReader {
     private void readTemplate(ObjectNode haproxy) {
         String file = haproxy.get("template").textValue();
         try {
-            byte[] bytes = Files.readAllBytes(Path.of(file));
-            String text = new String(bytes, StandardCharsets.UTF_8);
-            if (text.contains("\ufffd")) {
-                text = new String(bytes, StandardCharsets.ISO_8859_1);
-            }
+            String text = new String(Files.readAllBytes(Path.of(file)), StandardCharsets.UTF_8);
             ConfigTemplate template = ConfigTemplate.of(file, text.replace("\r\n", "\n"));
             haproxy.putObject("template").put("text", template.text());
         } catch (IOException e) {

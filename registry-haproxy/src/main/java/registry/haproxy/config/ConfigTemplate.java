@@ -32,6 +32,12 @@ public record ConfigTemplate(String text) {
 
     private static final Pattern DEFAULTS_HEADER = Pattern.compile("(?m)^[ \\t]*defaults([ \\t].*)?\\n");
 
+    /** The part of a line that precedes its comment. A quoted or escaped {@code #} starts no comment. */
+    private static final Pattern BEFORE_COMMENT = Pattern.compile("(?:\"(?:\\\\.|[^\"])*+\"|'[^']*'|\\\\.|[^#])*+");
+
+    /** The character to which a byte that is not valid UTF-8 has been decoded. */
+    private static final String INVALID_BYTE = "\ufffd";
+
     /** A function that returns the lines that replace a template directive. */
     public interface DirectiveExpander {
         String expand(String word, @Nullable String key);
@@ -54,6 +60,10 @@ public record ConfigTemplate(String text) {
             if (line.chars().anyMatch(c -> (c < ' ' && c != '\t') || c == 127)) {
                 problems.add(location + "control characters are not allowed");
                 continue;
+            }
+            Matcher content = BEFORE_COMMENT.matcher(line);
+            if (content.lookingAt() && content.group().contains(INVALID_BYTE)) {
+                problems.add(location + "the line is not valid UTF-8; convert the file, or write the byte as \\xNN");
             }
             Matcher directive = DIRECTIVE.matcher(line);
             if (directive.matches()) {

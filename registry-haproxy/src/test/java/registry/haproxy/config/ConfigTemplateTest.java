@@ -4,8 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -64,6 +66,31 @@ class ConfigTemplateTest {
     @CsvSource({"'# @frontends', '# @frontends\n@frontends'", "'@frontends # x', '@frontends # x'"})
     void addsFrontendsDirectiveUnlessItIsActive(String text, String completed) {
         assertThat(new ConfigTemplate(text).withServices(List.of()).text()).isEqualTo(completed);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"acl a path /büro", "acl a path \"/#büro\"", "acl a path '/#büro'", "acl a path /\\#büro"})
+    void rejectsDirectiveThatIsNotUtf8(String line, @TempDir Path directory) throws IOException {
+        Files.writeString(directory.resolve("t"), "frontend f\n" + line, StandardCharsets.ISO_8859_1);
+
+        assertThatThrownBy(() -> readTemplate(directory)).hasMessageContaining("/t:2: the line is not valid UTF-8");
+    }
+
+    @Test
+    void commentThatIsNotUtf8DoesNotChangeDirectives(@TempDir Path directory) throws IOException {
+        String directive = "acl a path /büro\n";
+        Path file = Files.writeString(
+                directory.resolve("t"), "frontend f\nacl a path \"/'\" # für alle\n", StandardCharsets.ISO_8859_1);
+        Files.writeString(file, directive, StandardOpenOption.APPEND);
+
+        assertThat(readTemplate(directory).text()).contains(directive);
+    }
+
+    private static ConfigTemplate readTemplate(Path directory) {
+        return ConfigReader.parse(directory.resolve("in.yaml"), "haproxy: {template: t}\nservices: {web: {}}")
+                .haproxy()
+                .generated()
+                .template();
     }
 
     @Test
