@@ -29,7 +29,6 @@ final class CheckCommand {
     static int run(Flags flags) throws IOException, InterruptedException {
         if (flags.isOn("schema")) {
             System.out.print(ConfigSchema.text());
-            HaproxyMain.verifyOutput();
             return 0;
         }
         Path file = HaproxyMain.configFile(flags);

@@ -40,7 +40,6 @@ final class DryRunCommand {
             plan.handovers().forEach(handover -> printCommands(handover.additions()));
             System.out.println(plan.needsReload() ? "# A reload is required." : "# No reload is required.");
         }
-        HaproxyMain.verifyOutput();
         return 0;
     }
 

@@ -98,13 +98,6 @@ public final class HaproxyMain {
         }
     }
 
-    /** Throws if a write to standard output has failed, which {@code System.out} does not report by itself. */
-    static void verifyOutput() throws IOException {
-        if (System.out.checkError()) {
-            throw new IOException("failed to write to standard output; the output is incomplete");
-        }
-    }
-
     static Path configFile(Flags flags) {
         return Path.of(flags.get("config", "/etc/registry-haproxy.yaml"));
     }

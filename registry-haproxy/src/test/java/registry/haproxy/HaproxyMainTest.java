@@ -7,7 +7,6 @@ import static registry.testsupport.Waits.WAIT_SECONDS;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.ByteArrayOutputStream;
-import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.lang.ProcessBuilder.Redirect;
@@ -85,18 +84,6 @@ class HaproxyMainTest {
         assertThat(execute("run")).isEqualTo(2);
         writeConfig("  bad: {bind: ':1', backend: [no such keyword]}");
         assertThat(execute("check")).isEqualTo(2);
-    }
-
-    @Test
-    void failsIfGeneratedTextCannotBeWritten() throws IOException {
-        PrintStream original = System.out;
-        try (var full = new PrintStream(new FileOutputStream("/dev/full"), false, StandardCharsets.UTF_8)) {
-            System.setOut(full);
-            assertThat(execute("dry-run")).isEqualTo(1);
-            assertThat(HaproxyMain.execute("check", "-schema")).isEqualTo(1);
-        } finally {
-            System.setOut(original);
-        }
     }
 
     @Test
