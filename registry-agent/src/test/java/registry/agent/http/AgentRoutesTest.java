@@ -224,6 +224,15 @@ class AgentRoutesTest {
         }
     }
 
+    /** HashiCorp's {@code consul members -wan} sends {@code segment=_all}. */
+    @Test
+    void listsWanMembersOfAllSegmentsButNotOfOne() throws IOException {
+        assertThat(api.send("GET", "/v1/agent/members?wan=1&segment=_all").text())
+                .contains("n1.dc1");
+        assertThat(api.send("GET", "/v1/agent/members?wan=1&segment=a").status())
+                .isEqualTo(400);
+    }
+
     @ParameterizedTest
     @NullSource
     @ValueSource(strings = {"-1", "invalid"})

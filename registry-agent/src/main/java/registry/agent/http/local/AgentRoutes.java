@@ -156,11 +156,10 @@ record AgentRoutes(AgentConfig config, ServerClient servers, Membership membersh
     private ApiResponse members(ApiRequest request) {
         boolean wan = !request.query().first("wan").isEmpty();
         String segment = request.query().first("segment");
-        if (wan && !segment.isEmpty()) {
-            throw ApiException.badRequest("Cannot provide a segment with wan=true");
-        }
         if (!segment.isEmpty() && !segment.equals("_all")) {
-            throw ApiException.rejected("Network segments are not supported in this version of Consul");
+            throw wan
+                    ? ApiException.badRequest("Cannot provide a segment with wan=true")
+                    : ApiException.rejected("Network segments are not supported in this version of Consul");
         }
         if (wan && !config.node().server()) {
             return ApiResponse.json(request, null);
