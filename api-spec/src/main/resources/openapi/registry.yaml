@@ -2092,7 +2092,7 @@ paths:
           schema: {type: string}
         - name: service
           in: query
-          description: Delivers the event only to nodes with a service whose name matches this regular expression.
+          description: Delivers the event only to nodes with a service whose name or ID matches this regular expression.
           schema: {type: string}
         - name: tag
           in: query

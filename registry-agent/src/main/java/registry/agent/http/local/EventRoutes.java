@@ -47,7 +47,10 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
                 return true;
             }
             Predicate<String> name = matcher(event.serviceFilter());
-            Stream<AgentService> matchingServices = services.stream().filter(service -> name.test(service.service()));
+            // Consul documents a filter on the name, but applies it to the ID.
+            Predicate<String> id = matcher(event.serviceFilter());
+            Stream<AgentService> matchingServices =
+                    services.stream().filter(service -> name.test(service.service()) || id.test(service.id()));
             return event.tagFilter().isEmpty()
                     ? matchingServices.findAny().isPresent()
                     : anyMatches(event.tagFilter(), matchingServices.flatMap(service -> service.tags().stream()));

@@ -17,7 +17,7 @@ class EventRoutesTest {
 
     private static boolean matches(
             String id, String name, String node, String service, String tag, String localService) {
-        byte[] serviceJson = "{\"Service\":\"%s\",\"Tags\":[\"rails\",\"v1\"]}"
+        byte[] serviceJson = "{\"ID\":\"blue-1\",\"Service\":\"%s\",\"Tags\":[\"rails\",\"v1\"]}"
                 .formatted(localService)
                 .getBytes(StandardCharsets.UTF_8);
         return EventRoutes.matchesFilters(
@@ -38,6 +38,9 @@ class EventRoutesTest {
                 "~~ | web | v[0-9] | true",
                 "~~ | web | ^v$ | false",
                 "~~ | db | v1 | false",
+                "~~ | ^blue-1$ | ~~ | true",
+                "~~ | blue | v1 | true",
+                "~~ | blue | v2 | false",
                 // Java supports these expressions, but RE2/J does not.
                 "(?=node).* | ~~ | ~~ | false",
                 "~~ | web++ | ~~ | false",
