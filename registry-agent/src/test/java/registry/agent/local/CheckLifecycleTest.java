@@ -23,6 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.agent.CapturedLog;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.CheckKind;
 import registry.agent.check.CheckResult;
@@ -70,6 +71,20 @@ class CheckLifecycleTest {
     void close() {
         stop();
         database.close();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "http://user:secret@api:80/health?key=secret, http://api:80",
+        "HTTPS://api/health?key=secret, HTTPS://api",
+        "http://user:my@secret@api/a@b, http://api"
+    })
+    void logsUrlInOutputWithoutCredentials(String url, String logged) {
+        try (var log = new CapturedLog(LocalChecks.class)) {
+            report(CRITICAL, "GET " + url + " failed");
+
+            assertThat(log.messages()).anyMatch(line -> line.endsWith("output=\"GET " + logged + " failed\""));
+        }
     }
 
     @Test
