@@ -180,8 +180,8 @@ final class RemoteDatacenterClient extends RpcClient {
         for (Candidate server : servers()) {
             Member self = server.status.self();
             if (self != null) {
-                String host =
-                        IpAddresses.socketAddress(server.address).getAddress().getHostAddress();
+                String host = IpAddresses.shortest(
+                        IpAddresses.socketAddress(server.address).getAddress());
                 int state = server.isResponsive() ? Member.ALIVE : Member.FAILED;
                 members.add(Member.of(self.name(), host, self.port(), self.tags(), state));
             }

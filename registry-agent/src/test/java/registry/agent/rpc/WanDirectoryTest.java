@@ -4,10 +4,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.NetworkInterface;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,6 +42,7 @@ import registry.api.Member;
 import registry.api.json.Json;
 import registry.common.encryption.Keyring;
 import registry.common.identity.MembershipView;
+import registry.common.net.IpAddresses;
 import registry.rpc.ApiResponse;
 import registry.rpc.Credential;
 import registry.rpc.Datacenters;
@@ -111,8 +114,12 @@ class WanDirectoryTest {
          * @param port the port, or 0 for any free port
          */
         Site(String datacenter, int port, Datacenters others) throws IOException {
+            this(datacenter, new InetSocketAddress("127.0.0.1", port), others);
+        }
+
+        Site(String datacenter, InetSocketAddress address, Datacenters others) throws IOException {
             this.datacenter = datacenter;
-            at = transport.listen(new InetSocketAddress("127.0.0.1", port));
+            at = transport.listen(address);
             rpc = new LeaderForwarder(this, transport, datacenter + "-s1", address(), others, ServerRoutes::find);
             transport.serve(rpc.service(() -> false));
             transport.serve(rpc.wanService(datacenter, this::self, () -> false));
@@ -144,7 +151,7 @@ class WanDirectoryTest {
         }
 
         String address() {
-            return "127.0.0.1:" + at.getPort();
+            return IpAddresses.withPort(IpAddresses.shortest(at.getAddress()), at.getPort());
         }
 
         @Override
@@ -228,6 +235,17 @@ class WanDirectoryTest {
             assertThat(server.addr()).isEqualTo("127.0.0.1");
             assertThat(server.status()).isEqualTo(Member.ALIVE);
         });
+    }
+
+    @Test
+    void listsIpv6MemberInShortestForm() throws Exception {
+        var loopback = new InetSocketAddress("::1", 0);
+        assumeTrue(NetworkInterface.getByInetAddress(loopback.getAddress()) != null, "this host has no IPv6");
+        WanDirectory datacenters = directoryOf(new Site("dc2", loopback, Datacenters.NONE));
+
+        await().until(() -> !datacenters.members().isEmpty());
+
+        assertThat(datacenters.members().getFirst().addr()).isEqualTo("::1");
     }
 
     private void enableEncryption() throws Exception {
