@@ -89,7 +89,12 @@ final class PeersFile {
         JsonNode peer = peers.get(0);
         return peer.isTextual()
                 ? peer.textValue().equals(address)
-                : peer.path("id").asText().equals(nodeId)
-                        || peer.path("address").asText().equals(address);
+                : hasField(peer, "id", nodeId) || hasField(peer, "address", address);
+    }
+
+    private static boolean hasField(JsonNode peer, String name, String value) {
+        return peer.propertyStream()
+                .anyMatch(field -> field.getKey().equalsIgnoreCase(name)
+                        && field.getValue().asText().equalsIgnoreCase(value));
     }
 }
