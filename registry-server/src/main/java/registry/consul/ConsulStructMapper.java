@@ -43,7 +43,11 @@ final class ConsulStructMapper {
         return record(row, CatalogRegistration.class);
     }
 
+    /** Converts a key. Consul stores the ID of its session in the case that the client used. */
     static KvPair pair(JsonNode entry) throws JsonProcessingException {
+        if (entry instanceof ObjectNode row && row.path("Session").isTextual()) {
+            row.put("Session", Keys.fold(row.path("Session").asText()));
+        }
         KvPair pair = record(entry, KvPair.class);
         if (pair.value() != null && pair.value().length == 0) {
             pair = pair.withoutValue();
@@ -51,10 +55,10 @@ final class ConsulStructMapper {
         return "".equals(pair.session()) ? pair.released(pair.modifyIndex()) : pair;
     }
 
-    /** Converts a prepared query. Consul stores its ID in the case that the last update used. */
+    /** Converts a prepared query. Consul stores its ID and session in the case that the last update used. */
     static PreparedQuery query(JsonNode row) throws JsonProcessingException {
         PreparedQuery query = record(row, PreparedQuery.class);
-        return query.withId(Keys.fold(query.id()));
+        return query.withId(Keys.fold(query.id())).withSession(Keys.fold(query.session()));
     }
 
     /**

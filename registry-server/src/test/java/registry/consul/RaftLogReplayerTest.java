@@ -209,6 +209,25 @@ class RaftLogReplayerTest {
         assertThat(state.table(AclTables.POLICIES).rows()).hasSize(3);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void ignoresCaseOfSessionInLockAndQuery(boolean inTxn) throws IOException {
+        String session = "abcdef01-2222-3333-4444-555555555555";
+        String uppercase = "ABCDEF01-2222-3333-4444-555555555555";
+        replayLockByAgent("n", session);
+        replayKv(inTxn, "lock", Map.of("Key", "upper", "Session", uppercase));
+        var query = Map.of("ID", "q", "Session", uppercase, "Service", Map.of("Service", "web"));
+        replay(MessageType.PREPARED_QUERY, Map.of("Op", "create", "Query", query));
+
+        State state = replayer.state();
+        assertThat(state.table(KvTable.PAIRS).rows().values())
+                .extracting(pair -> pair.key() + " " + pair.session())
+                .containsExactly("k " + session, "upper " + session);
+        assertThat(state.table(QueryTable.QUERIES).rows().values())
+                .extracting(each -> each.session())
+                .containsExactly(session);
+    }
+
     @Test
     void ignoresCaseOfIds() throws IOException {
         var role = Map.of("ID", "R", "Name", "role", "Policies", List.of(Map.of("ID", "P")));
