@@ -29,6 +29,7 @@ import registry.api.json.Json;
 import registry.common.net.IpAddresses;
 import registry.common.os.DurableFiles;
 import registry.common.os.PrivateFiles;
+import registry.common.os.ShellWords;
 import registry.consul.ConsulAgentStateReader;
 import registry.consul.ConsulState;
 import registry.consul.SnapshotMeta;
@@ -277,7 +278,7 @@ public final class ConsulMigration {
      * Logs that the cluster state was not imported and, on a server, how to import it manually. In a cluster of several
      * servers, the operator has to find the server with the latest state.
      */
-    private void logManualImportSteps(boolean isServer) {
+    void logManualImportSteps(boolean isServer) {
         if (!isServer) {
             log.warn(
                     "Consul server state was not imported because this agent is not a server: path={}",
@@ -298,6 +299,6 @@ public final class ConsulMigration {
                         + "with the highest term and index, run: registry snapshot restore {}",
                 dataDir.resolve("raft"),
                 lastEntry,
-                dataDir);
+                ShellWords.argument(dataDir.toString()));
     }
 }

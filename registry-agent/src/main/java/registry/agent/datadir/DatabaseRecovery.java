@@ -22,6 +22,7 @@ import registry.api.ApiException;
 import registry.common.encryption.Keyring;
 import registry.common.limit.LogRateLimiter;
 import registry.common.os.DurableFiles;
+import registry.common.os.ShellWords;
 import registry.rpc.Consistency;
 import registry.rpc.Credential;
 import registry.rpc.ServerClient;
@@ -106,13 +107,14 @@ public final class DatabaseRecovery {
                     .newestFile(clusterId)
                     .ifPresent(snapshots::add);
         }
-        return "To start with an empty database, run \"mv %s %s\" and start the agent. ".formatted(dataDir, moved)
+        return "To start with an empty database, run \"mv %s %s\" and start the agent. "
+                        .formatted(ShellWords.argument(dataDir.toString()), ShellWords.quote(moved.toString()))
                 + snapshots.stream()
                         .max(Comparator.comparingLong(file -> file.toFile().lastModified()))
                         .map(file -> file.startsWith(dataDir) ? moved.resolve(dataDir.relativize(file)) : file)
                         .map(file ->
                                 "Then run \"registry snapshot restore %s\" to restore the newest snapshot. All writes after that snapshot are lost"
-                                        .formatted(file))
+                                        .formatted(ShellWords.argument(file.toString())))
                         .orElse("No snapshot was found; if you saved one elsewhere, load it with "
                                 + "\"registry snapshot restore\"");
     }

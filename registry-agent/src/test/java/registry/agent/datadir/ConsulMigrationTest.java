@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.agent.CapturedLog;
 import registry.agent.check.CheckDefinition;
 import registry.agent.config.ServiceDefinition;
 import registry.api.ServiceAddress;
@@ -173,6 +174,16 @@ class ConsulMigrationTest {
 
         assertThat(ConsulMigration.importWarning(dir).isPresent()).isEqualTo(warns);
         assertThat(ConsulMigration.begin(dir).nodeId("").isPresent()).isEqualTo(imports);
+    }
+
+    @Test
+    void quotesDataDirInSuggestedImportCommand() throws Exception {
+        Path dataDir = Files.createDirectory(dir.resolve("my data"));
+        try (var log = new CapturedLog(ConsulMigration.class)) {
+            ConsulMigration.begin(dataDir).logManualImportSteps(true);
+
+            assertThat(log.messages()).anyMatch(line -> line.endsWith("registry snapshot restore '" + dataDir + "'"));
+        }
     }
 
     @Test
