@@ -618,6 +618,19 @@ class MainTest {
         assertThat(result.err()).contains("Permission denied");
     }
 
+    @Test
+    void registerWarnsOfSkippedFile() throws IOException {
+        String service = write("web.hcl", "service { name = \"web\" }");
+        String skipped = write("api.conf", "service { name = \"api\" }");
+        line.on("PUT /v1/agent/service/register", 200, "");
+
+        var result = line.run("services", "register", service, skipped);
+
+        assertThat(result.code()).isZero();
+        assertThat(result.out()).isEqualTo("Registered service: web\n");
+        assertThat(result.err()).startsWith("Warning: skipping file " + skipped);
+    }
+
     @ParameterizedTest
     @CsvSource({"register", "deregister"})
     void warnsIfFilesDefineNoService(String command) throws IOException {

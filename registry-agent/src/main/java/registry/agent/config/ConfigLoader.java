@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.agent.check.CheckDefinition;
@@ -147,9 +148,10 @@ public final class ConfigLoader {
      * Returns the service definitions of the files in order, including those that repeat an ID. The other settings are
      * not used, but their keys and value types are validated, as are check and watch definitions.
      */
-    public static List<ServiceDefinition> servicesIn(List<String> paths) {
+    public static List<ServiceDefinition> servicesIn(List<String> paths, Consumer<String> warnings) {
         var loader = new ConfigLoader(ConfigSources.files(paths, ""), HostDefaults.local());
         loader.readAll();
+        loader.warnings.forEach(warnings);
         for (BoundService each : loader.allServices) {
             requireRunnable(each.service());
             each.checks().values().forEach(ConfigLoader::requireRunnable);

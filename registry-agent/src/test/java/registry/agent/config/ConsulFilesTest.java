@@ -116,7 +116,7 @@ class ConsulFilesTest {
                 .singleElement()
                 .asString()
                 .startsWith("b.hcl: service: service \"web\" is not registered: ");
-        assertThatThrownBy(() -> ConfigLoader.servicesIn(List.of(directory + "/b.hcl")))
+        assertThatThrownBy(() -> ConfigLoader.servicesIn(List.of(directory + "/b.hcl"), _ -> {}))
                 .isInstanceOf(ConfigException.class);
     }
 

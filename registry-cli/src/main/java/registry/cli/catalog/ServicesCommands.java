@@ -9,6 +9,7 @@ import java.math.BigInteger;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -48,7 +49,8 @@ public final class ServicesCommands {
         if (hasServiceFlags) {
             bodies.add(registrationFromFlags(flags));
         } else {
-            servicesInFiles(flags, terminal).forEach(service -> bodies.add(registration(service)));
+            servicesInFiles(flags, terminal, warning -> terminal.printError("Warning: " + warning))
+                    .forEach(service -> bodies.add(registration(service)));
         }
         for (JsonNode body : bodies) {
             String name = body.path("Name").asText();
@@ -57,8 +59,8 @@ public final class ServicesCommands {
         }
     }
 
-    private static List<ServiceDefinition> servicesInFiles(Flags flags, Terminal terminal) {
-        List<ServiceDefinition> services = ConfigLoader.servicesIn(flags.arguments());
+    private static List<ServiceDefinition> servicesInFiles(Flags flags, Terminal terminal, Consumer<String> warnings) {
+        List<ServiceDefinition> services = ConfigLoader.servicesIn(flags.arguments(), warnings);
         if (services.isEmpty()) {
             terminal.printError("Warning: no service is defined in " + String.join(", ", flags.arguments()));
         }
@@ -116,7 +118,7 @@ public final class ServicesCommands {
             throw new CommandException("Service deregistration requires arguments or -id, not both.");
         }
         List<String> ids = id.isEmpty()
-                ? servicesInFiles(flags, terminal).stream()
+                ? servicesInFiles(flags, terminal, _ -> {}).stream()
                         .map(ServiceDefinition::id)
                         .toList()
                 : List.of(id);
