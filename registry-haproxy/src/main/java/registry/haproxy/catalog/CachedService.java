@@ -89,6 +89,7 @@ final class CachedService {
     private Map<Endpoint, KnownInstance> known = new LinkedHashMap<>();
     private List<SkippedInstance> skipped = List.of();
     private Set<String> unresolved = Set.of();
+    private Set<Endpoint> warning = Set.of();
 
     /** The time since which no instance has been healthy, or null if one is. */
     private @Nullable Instant emptySince;
@@ -195,6 +196,7 @@ final class CachedService {
         error = null;
         skipped = response.skipped();
         unresolved = response.unresolved();
+        warning = response.warning();
 
         known.values().removeIf(instance -> isDeregistered(instance, now));
         Map<Endpoint, KnownInstance> updated = new LinkedHashMap<>();
@@ -248,12 +250,13 @@ final class CachedService {
                                 each.leftAt != null && each.isReplacedBy(other.known.get(each.server.endpoint())));
     }
 
-    /** Forgets an instance if the last response listed it as failing, and returns whether it did. */
+    /** Forgets an instance if the last response listed it as critical, and returns whether it did. */
     boolean forgetIfCritical(Endpoint endpoint) {
         KnownInstance instance = known.get(endpoint);
         return instance != null
                 && instance.hasFailed
                 && instance.missingSince == null
+                && !warning.contains(endpoint)
                 && known.remove(endpoint, instance);
     }
 

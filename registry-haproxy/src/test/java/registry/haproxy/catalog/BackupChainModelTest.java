@@ -78,6 +78,7 @@ class BackupChainModelTest {
                 isHealthy ? Set.of() : Set.of(endpoint),
                 Set.of(),
                 Set.of(),
+                Set.of(),
                 List.of());
         state.applyResponse(service, response, history.size());
         state.recordSuccess(service);

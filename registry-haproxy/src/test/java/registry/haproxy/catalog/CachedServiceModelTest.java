@@ -203,7 +203,12 @@ class CachedServiceModelTest {
                 .mapToObj(id -> server(id, states.get(id) == State.DRAINING))
                 .toList();
         return new HealthResponse(
-                listed, endpoints(states, State.CRITICAL), Set.of(), endpoints(states, State.UNSELECTED), List.of());
+                listed,
+                endpoints(states, State.CRITICAL),
+                Set.of(),
+                Set.of(),
+                endpoints(states, State.UNSELECTED),
+                List.of());
     }
 
     private static Set<Endpoint> endpoints(List<State> states, State wanted) {

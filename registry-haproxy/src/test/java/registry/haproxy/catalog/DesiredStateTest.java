@@ -25,7 +25,8 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 class DesiredStateTest {
     private static final URI AGENT = URI.create("http://127.0.0.1:8500");
-    private static final HealthResponse NONE = new HealthResponse(List.of(), Set.of(), Set.of(), Set.of(), List.of());
+    private static final HealthResponse NONE =
+            new HealthResponse(List.of(), Set.of(), Set.of(), Set.of(), Set.of(), List.of());
 
     @TempDir
     private Path directory;
@@ -46,6 +47,7 @@ class DesiredStateTest {
         var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0." + lastOctet), 80);
         return new HealthResponse(
                 List.of(new DesiredServer(endpoint, 3, true, "n1/w" + lastOctet)),
+                Set.of(),
                 Set.of(),
                 Set.of(),
                 Set.of(),
@@ -221,9 +223,10 @@ class DesiredStateTest {
                 passing(1).instances().getFirst(),
                 passing(2).instances().getFirst(),
                 passing(3).instances().getFirst());
-        state.applyResponse(service, new HealthResponse(all, Set.of(), Set.of(), Set.of(), List.of()), 7);
+        state.applyResponse(service, new HealthResponse(all, Set.of(), Set.of(), Set.of(), Set.of(), List.of()), 7);
         clock.advance(Duration.ofSeconds(11));
-        state.applyResponse(service, new HealthResponse(all.subList(0, 2), Set.of(), Set.of(), Set.of(), List.of()), 7);
+        state.applyResponse(
+                service, new HealthResponse(all.subList(0, 2), Set.of(), Set.of(), Set.of(), Set.of(), List.of()), 7);
         clock.advance(Duration.ofSeconds(11));
         state.applyResponse(service, passing(2), 7);
         assertThat(state.instances(service)).contains(passing(2).instances());
@@ -238,7 +241,7 @@ class DesiredStateTest {
         for (int lastOctet : lastOctets) {
             failing.add(passing(lastOctet).instances().getFirst().endpoint());
         }
-        return new HealthResponse(List.of(), failing, Set.of(), Set.of(), List.of());
+        return new HealthResponse(List.of(), failing, Set.of(), Set.of(), Set.of(), List.of());
     }
 
     @Test
@@ -500,6 +503,7 @@ class DesiredStateTest {
         var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0." + lastOctet), 80);
         return new HealthResponse(
                 List.of(new DesiredServer(endpoint, 3, false, "n1/w" + lastOctet)),
+                Set.of(),
                 Set.of(),
                 Set.of(),
                 Set.of(),

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -381,6 +382,20 @@ class HealthResponseTest {
             addresses = addresses.afterAnswer(addresses.current());
         }
         assertThat(addresses.held()).isEmpty();
+    }
+
+    @Test
+    void failedConnectionEndsNoKeepingUntilWarningTurnsCritical() throws IOException {
+        var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0.1"), 80);
+        var cached = new CachedService("query", false);
+        cached.applyResponse(parse("", checked("w", "disk=passing")), 1, Instant.EPOCH);
+
+        HealthResponse warning = parse("", checked("w", "disk=warning"));
+        cached.applyResponse(warning.withUnselected(parse("")), 2, Instant.EPOCH);
+        assertThat(cached.forgetIfCritical(endpoint)).isFalse();
+
+        cached.applyResponse(parse("", checked("w", "disk=warning", "tcp=critical")), 3, Instant.EPOCH);
+        assertThat(cached.forgetIfCritical(endpoint)).isTrue();
     }
 
     @Test

@@ -156,7 +156,8 @@ final class PublishRulesModelTest {
                         .map(port -> new Endpoint(InetAddress.getLoopbackAddress(), port))
                         .map(endpoint -> new DesiredServer(endpoint, 1, false, "n/i"))
                         .toList();
-                desired.applyResponse(backend, new HealthResponse(servers, Set.of(), Set.of(), Set.of(), List.of()), 1);
+                desired.applyResponse(
+                        backend, new HealthResponse(servers, Set.of(), Set.of(), Set.of(), Set.of(), List.of()), 1);
             }
             clock.advance(Duration.ofSeconds(5));
         }

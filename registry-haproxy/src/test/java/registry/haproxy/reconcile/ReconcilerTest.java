@@ -103,7 +103,8 @@ class ReconcilerTest {
                 .filter(s -> s.key().equals(key))
                 .findFirst()
                 .orElseThrow();
-        desired.applyResponse(service, new HealthResponse(instances, Set.of(), Set.of(), Set.of(), List.of()), 1);
+        desired.applyResponse(
+                service, new HealthResponse(instances, Set.of(), Set.of(), Set.of(), Set.of(), List.of()), 1);
     }
 
     @Test
@@ -206,7 +207,7 @@ class ReconcilerTest {
         var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0.1"), 80);
         desired.applyResponse(
                 config.services().getFirst(),
-                new HealthResponse(List.of(), Set.of(endpoint), Set.of(), Set.of(), List.of()),
+                new HealthResponse(List.of(), Set.of(endpoint), Set.of(), Set.of(), Set.of(), List.of()),
                 2);
     }
 
@@ -405,7 +406,7 @@ class ReconcilerTest {
         }
         desired.applyResponse(
                 config.services().getFirst(),
-                new HealthResponse(instances, Set.of(), Set.of(), Set.of(), List.of()),
+                new HealthResponse(instances, Set.of(), Set.of(), Set.of(), Set.of(), List.of()),
                 1);
         setInstances("b");
         reconcile();
