@@ -156,7 +156,7 @@ public final class DesiredState {
 
     /**
      * Records that HAProxy has a server down because the connection failed. If the instance is also critical, its
-     * process has probably ended, and whatever listens on its address next may be another program. Unless
+     * process has probably ended, and another program may take its address. Unless
      * {@code on_empty} is set, the instance is therefore forgotten until a response lists it as healthy.
      *
      * @return whether the instance was forgotten

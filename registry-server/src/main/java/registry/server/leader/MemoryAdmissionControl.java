@@ -99,7 +99,7 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
     @GuardedBy("this")
     private @Nullable Baseline baseline;
 
-    /** How much of the first allowance was spent after the last admitted command. */
+    /** The spent part of the first allowance, as of the last admitted command. */
     @GuardedBy("this")
     private long lastSpentBytes;
 

@@ -18,7 +18,7 @@ public interface ReplicatedLog {
     /** The term that lets a leader {@linkplain #propose propose} a command in any term. */
     long ANY_TERM = -1;
 
-    /** How long a write waits for room in the proposal queue, and then for its result. */
+    /** The time limit for a write to enter the proposal queue, and again for its result. */
     Duration WRITE_TIMEOUT = Duration.ofSeconds(30);
 
     /**

@@ -198,7 +198,7 @@ class Dissemination {
 
     /** Sends a new broadcast of this node to the neighbors. */
     void broadcast(GossipMessage message) {
-        // SeenBroadcasts orders a process's broadcasts by their uptime, so no two may have the same.
+        // SeenBroadcasts orders a process's broadcasts by their uptime, so each needs a later one.
         lastBroadcastUpMillis = Math.max(lastBroadcastUpMillis + 1, clock.upMillis());
         GossipMessage broadcast = message.withOriginator(node.record(), lastBroadcastUpMillis);
         if (markSeen(broadcast)) {
