@@ -140,7 +140,7 @@ exec_java() {
     # - Compact object headers are off. They would save a tenth of the heap, but the class alignment that they require
     #   costs an extra 3 MB for 8,000 classes.
     # - AOTAdapterCaching is off, because it stores machine code for the CPU that created the cache (JDK-8388703).
-    # - ArchiveRelocationMode=0 maps the AOT cache at its preferred address, so that its pages stay clean and shared.
+    # - ArchiveRelocationMode=0 maps the AOT cache at its preferred address, so that its read-only half stays shared.
     # - UseBASE64Intrinsics is off, because C2's decoder overflows the heap before Java 25.0.5.1 (CVE-2026-114938).
     # - referencesPerCacheLine keeps Jetty from starting JMX, and the FALLBACK locale provider keeps Jackson from
     #    loading locale data. Together they save 3 MB and 0.2 s of CPU time.
