@@ -183,8 +183,8 @@ public final class Main {
 
     /**
      * Returns the action for a command whose output may be a backup, and which therefore also fails if the reader of a
-     * pipe has exited early. Output that fits in the pipe is written in one call, so that {@code head} does not make the
-     * command fail at random.
+     * pipe has exited early. Output that fits in the pipe is written in one call, so that {@code head} does not make
+     * the command fail at random.
      */
     private static Action backup(Action action) {
         return (flags, terminal, agent) -> {

@@ -156,8 +156,8 @@ public final class DesiredState {
 
     /**
      * Records that HAProxy has a server down because the connection failed. If the instance is also critical, its
-     * process has probably ended, and another program may take its address. Unless
-     * {@code on_empty} is set, the instance is therefore forgotten until a response lists it as healthy.
+     * process has probably ended, and another program may take its address. Unless {@code on_empty} is set, the
+     * instance is therefore forgotten until a response lists it as healthy.
      *
      * @return whether the instance was forgotten
      */
