@@ -32,8 +32,8 @@ public interface Membership extends MembershipView, AutoCloseable {
     int join(List<String> addresses);
 
     /**
-     * Leaves the cluster gracefully. Waits up to five seconds for this node's gossip neighbors to acknowledge the
-     * departure.
+     * Leaves the cluster gracefully. Waits up to five seconds for this node's gossip neighbors and the servers to
+     * acknowledge the departure.
      */
     void leave();
 

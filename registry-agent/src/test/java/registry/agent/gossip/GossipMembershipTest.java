@@ -139,7 +139,7 @@ class GossipMembershipTest {
             n2.protocol()
                     .sendMessage(
                             List.of(new InetSocketAddress(LOOPBACK, first)),
-                            GossipMessage.of(null, 0, List.of(failureReport)));
+                            GossipMessage.withoutSender(List.of(failureReport)));
             // The failure report reaches n3, which refutes it with a new version of its record.
             await().until(() -> n1.table().find("n3").map(MemberRecord::version).orElse(0L) > version);
             assertThat(seen).doesNotContain(Member.FAILED);

@@ -24,6 +24,7 @@ public record Datagram(Kind kind, UUID source, UUID receiver, UUID target, InetS
     public static final int MAX_BYTES = 80;
     private static final int MAGIC = 0x52474632;
 
+    /** The type of a datagram. The ordinal is part of the wire format. */
     public enum Kind {
         HEARTBEAT,
         PING,

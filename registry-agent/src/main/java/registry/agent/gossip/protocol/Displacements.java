@@ -67,7 +67,11 @@ final class Displacements {
             if (current != null && current.incarnation() > held.update.incarnation()) {
                 return true;
             }
-            return (current == null || node.clock.now() >= held.deadline) && unrefuted.add(held.update);
+            boolean isDue = current == null || node.clock.now() >= held.deadline;
+            if (isDue) {
+                unrefuted.add(held.update);
+            }
+            return isDue;
         });
         return unrefuted;
     }

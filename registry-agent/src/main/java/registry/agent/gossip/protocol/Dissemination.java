@@ -56,8 +56,8 @@ class Dissemination {
     /** The updates that are waiting to be sent to the neighbors, by member name. */
     private final Map<String, MemberRecord> pendingUpdates = new LinkedHashMap<>();
 
-    private long nextFlushAt = ProbeTarget.NEVER;
-    private long lastFlushAt = Long.MIN_VALUE / 2;
+    private long nextFlushAt = LocalClock.NEVER;
+    private long lastFlushAt = LocalClock.LONG_AGO;
 
     private final SeenBroadcasts seenBroadcasts = new SeenBroadcasts();
     private long lastBroadcastUpMillis;
@@ -83,7 +83,7 @@ class Dissemination {
         membershipChangedAt = clock.now();
     }
 
-    /** Returns the time at which {@link #flush} is due, or {@link ProbeTarget#NEVER} if no update is pending. */
+    /** Returns the time at which {@link #flush} is due, or {@link LocalClock#NEVER} if no update is pending. */
     long nextFlushAt() {
         return nextFlushAt;
     }
@@ -122,7 +122,7 @@ class Dissemination {
      *     digest
      */
     void contact(Seed seed, boolean wantsTable) {
-        GossipMessage message = wantsTable ? hello() : comparison(0, List.of());
+        GossipMessage message = wantsTable ? hello() : comparison(Comparison.DIGEST_HOP, List.of());
         node.emit(new ProtocolAction.SendMessage(
                 List.of(seed.address()),
                 seed.isJoinAddress()
@@ -193,7 +193,7 @@ class Dissemination {
         sendToNeighbors(GossipMessage.of(localRecord, clock.upMillis(), others), null);
         pendingUpdates.clear();
         lastFlushAt = clock.now();
-        nextFlushAt = ProbeTarget.NEVER;
+        nextFlushAt = LocalClock.NEVER;
     }
 
     /** Sends a new broadcast of this node to the neighbors. */
@@ -214,7 +214,7 @@ class Dissemination {
         }
     }
 
-    /** Returns whether the message is a broadcast that had not been seen before. */
+    /** Records a broadcast, and returns whether it is new. Returns false for any other message. */
     private boolean markSeen(GossipMessage message) {
         String id = message.broadcastId();
         MemberRecord originator = message.self();
@@ -251,11 +251,12 @@ class Dissemination {
     }
 
     void compare(MemberRecord with) {
-        compare(with, 0, List.of());
+        send(with, comparison(Comparison.DIGEST_HOP, List.of()));
     }
 
-    void compare(@Nullable MemberRecord with, int hop, List<MemberRecord> members) {
-        send(with, comparison(hop, members));
+    /** Sends the full member table. The receiver responds with the records that this node lacks. */
+    void sendTable(MemberRecord to) {
+        send(to, comparison(Comparison.TABLE_HOP, node.table.all()));
     }
 
     private GossipMessage comparison(int hop, List<MemberRecord> members) {
@@ -265,16 +266,16 @@ class Dissemination {
 
     void onComparison(@Nullable MemberRecord from, Comparison remote, List<MemberRecord> members) {
         MemberTable table = node.table;
-        boolean shouldDefer =
-                remote.hop() == 0 && (table.membershipHash() != lastMembership || clock.now() < nextFullSyncAt);
+        boolean isDigest = remote.hop() == Comparison.DIGEST_HOP;
+        boolean shouldDefer = isDigest && (table.membershipHash() != lastMembership || clock.now() < nextFullSyncAt);
         if (table.digest() == remote.digest() || remote.hop() >= Comparison.LAST_HOP || shouldDefer) {
             return;
         }
         List<MemberRecord> all = table.all();
-        List<MemberRecord> newerRecords = remote.hop() == 0 ? all : table.newerThan(members);
+        List<MemberRecord> newerRecords = isDigest ? all : table.newerThan(members);
         if (!newerRecords.isEmpty()) {
             nextFullSyncAt = clock.now() + all.size() * FULL_SYNC_INTERVAL_PER_MEMBER_MILLIS;
-            compare(from, remote.hop() + 1, newerRecords);
+            send(from, comparison(remote.hop() + 1, newerRecords));
         }
     }
 }

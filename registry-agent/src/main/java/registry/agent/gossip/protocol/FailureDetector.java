@@ -58,6 +58,14 @@ class FailureDetector {
 
     private static final long PROBE_INTERVAL_MILLIS = 200;
 
+    /** The probe round that consists of only a TCP ping. All later rounds include a UDP ping. */
+    private static final int TCP_ONLY_ROUND = 0;
+
+    private static final int FIRST_UDP_ROUND = 1;
+
+    /** The period of the TCP pings and of the indirect probes of a neighbor. */
+    private static final int ROUNDS_PER_CYCLE = 3;
+
     /**
      * How long this node waits for a heartbeat or a refutation after another member reports a process as failed. This
      * timeout applies if this node does not probe the process, or has never received a message from the process.
@@ -266,28 +274,35 @@ class FailureDetector {
                     now - peer.aliveAt);
             suspicion.isProbed = true;
             suspicion.nextProbeAt = now;
-            // After a lost connection or a failure report, start with round 0, which sends only a
-            // TCP ping. If the peer has merely been silent, start with round 1, a UDP ping.
-            suspicion.probeRound = suspicion.isScheduled() ? 0 : 1;
+            // Start with TCP after a lost connection or a failure report, and with UDP after mere silence.
+            suspicion.probeRound = suspicion.isScheduled() ? TCP_ONLY_ROUND : FIRST_UDP_ROUND;
         }
         if (now < suspicion.nextProbeAt) {
             return;
         }
         suspicion.nextProbeAt = now + PROBE_INTERVAL_MILLIS;
         int round = suspicion.probeRound++;
-        if (round > 0) {
+        if (round >= FIRST_UDP_ROUND) {
             send(Kind.PING, node.id(), peer.id, peer.id, localAddress, peer.address);
         }
-        // A suspect that is not a neighbor has a short timeout and only two indirect probers, so it
-        // is probed indirectly in every round.
-        if (round > 2 && (round % 3 == 0 || !peer.isNeighbor)) {
+        if (isIndirectRound(round, peer)) {
             for (MemberRecord prober : selectIndirectProbers(peer)) {
                 send(Kind.PING_REQ, node.id(), prober.process(), peer.id, peer.address, prober.socketAddress());
             }
         }
-        if (round == 0 || round % 3 == 2) {
-            node.emit(new ProtocolAction.Ping(peer.address, true)); // TCP is tried too, because UDP may be blocked.
+        if (isTcpRound(round)) {
+            node.emit(ProtocolAction.Ping.request(peer.address)); // TCP is tried too, because UDP may be blocked.
         }
+    }
+
+    private static boolean isTcpRound(int round) {
+        return round == TCP_ONLY_ROUND || round % ROUNDS_PER_CYCLE == ROUNDS_PER_CYCLE - 1;
+    }
+
+    private static boolean isIndirectRound(int round, ProbeTarget suspect) {
+        // A suspect that is not a neighbor has a short timeout and only two indirect probers, so it
+        // is probed indirectly in every round after the first cycle.
+        return round >= ROUNDS_PER_CYCLE && (round % ROUNDS_PER_CYCLE == 0 || !suspect.isNeighbor);
     }
 
     /**

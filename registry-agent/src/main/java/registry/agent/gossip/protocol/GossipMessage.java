@@ -61,6 +61,8 @@ public record GossipMessage(
      * @param digest the digest of the sender's table
      */
     public record Comparison(int hop, long digest) {
+        static final int DIGEST_HOP = 0;
+        static final int TABLE_HOP = 1;
         static final int LAST_HOP = 2;
     }
 
@@ -75,6 +77,11 @@ public record GossipMessage(
             m.upMillis = upMillis;
             m.members = members;
         });
+    }
+
+    /** Creates a message that carries member records, but not the sender's own. */
+    public static GossipMessage withoutSender(List<MemberRecord> members) {
+        return create(m -> m.members = members);
     }
 
     /** Creates a message that introduces the sender and requests the receiver's full member table. */

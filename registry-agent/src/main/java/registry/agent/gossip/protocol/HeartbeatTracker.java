@@ -17,7 +17,7 @@ final class HeartbeatTracker {
     /** The arrival time of the last heartbeat, or else the time when monitoring began. */
     private long heartbeatAt;
 
-    private long firstAckWhileOverdueAt = ProbeTarget.NEVER;
+    private long firstAckWhileOverdueAt = LocalClock.NEVER;
     private boolean areMissing;
 
     HeartbeatTracker(long now) {
@@ -26,7 +26,7 @@ final class HeartbeatTracker {
 
     void onHeartbeat(long now) {
         heartbeatAt = now;
-        firstAckWhileOverdueAt = ProbeTarget.NEVER;
+        firstAckWhileOverdueAt = LocalClock.NEVER;
         areMissing = false;
     }
 

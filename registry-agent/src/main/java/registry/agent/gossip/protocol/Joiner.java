@@ -40,8 +40,6 @@ final class Joiner {
 
     private static final int ROUNDS_PER_SWEEP = 10;
 
-    private static final long LONG_AGO = Long.MIN_VALUE / 2;
-
     /** The second key keeps untried seeds in front after {@link #onStarted}. */
     private static final Comparator<Backoff> LONGEST_WAITING_FIRST = Comparator.<Backoff>comparingLong(
                     backoff -> backoff.lastAttemptAt)
@@ -53,11 +51,11 @@ final class Joiner {
     private final long retryIntervalMillis;
     private final Backoff lookup = new Backoff();
     private Map<Seed, Backoff> seeds = Map.of();
-    private long lastRequestAt = LONG_AGO;
+    private long lastRequestAt = LocalClock.LONG_AGO;
     private long wakeAt;
 
     private final class Backoff {
-        private long lastAttemptAt = LONG_AGO;
+        private long lastAttemptAt = LocalClock.LONG_AGO;
         private long millis;
         private boolean isPending;
 
@@ -110,9 +108,9 @@ final class Joiner {
      * other's records.
      */
     void onStarted() {
-        lookup.lastAttemptAt = LONG_AGO;
-        seeds.values().forEach(backoff -> backoff.lastAttemptAt = LONG_AGO);
-        lastRequestAt = LONG_AGO;
+        lookup.lastAttemptAt = LocalClock.LONG_AGO;
+        seeds.values().forEach(backoff -> backoff.lastAttemptAt = LocalClock.LONG_AGO);
+        lastRequestAt = LocalClock.LONG_AGO;
         wake();
     }
 
@@ -122,7 +120,7 @@ final class Joiner {
         seeds.forEach((seed, backoff) -> {
             if (backoff.isTableDeferred && seed.addressText().equals(joinAddress) && isAlone()) {
                 backoff.isTableDeferred = false;
-                dissemination.contact(seed, true);
+                dissemination.contact(seed, /* wantsTable= */ true);
             }
         });
     }
@@ -162,7 +160,7 @@ final class Joiner {
             node.emit(new ProtocolAction.FindSeeds());
         }
         contactDueSeeds(isIsolated);
-        long nextRequestAt = ProbeTarget.NEVER;
+        long nextRequestAt = LocalClock.NEVER;
         for (Backoff backoff : seeds.values()) {
             nextRequestAt = Math.min(nextRequestAt, backoff.dueAt(isIsolated));
         }
@@ -192,7 +190,7 @@ final class Joiner {
         int requests = 0;
         for (Map.Entry<Seed, Backoff> entry : due) {
             Backoff backoff = entry.getValue();
-            boolean isUrgent = !knowsServer || backoff.lastAttemptAt == LONG_AGO;
+            boolean isUrgent = !knowsServer || backoff.lastAttemptAt == LocalClock.LONG_AGO;
             if (requests >= (isUrgent ? maxRequests : 1)) {
                 return;
             }

@@ -5,6 +5,12 @@ package registry.agent.gossip.protocol;
  * host. A local stall therefore does not make other members appear to have timed out.
  */
 class LocalClock {
+    /** A time that is never reached. */
+    static final long NEVER = Long.MAX_VALUE;
+
+    /** A time so far in the past that every timeout has expired. Subtracting it does not overflow. */
+    static final long LONG_AGO = Long.MIN_VALUE / 2;
+
     /**
      * The stall threshold. If a protocol step starts late by more than this time, this process is considered to have
      * stalled.

@@ -23,7 +23,7 @@ final class MemberChangeReporter {
     private static final long REFUTATION_WINDOW_MILLIS = 5_000;
 
     private final LocalNode node;
-    private long firstRecordAt = ProbeTarget.NEVER;
+    private long firstRecordAt = LocalClock.NEVER;
     private long refutationWindowEnd = Long.MIN_VALUE;
 
     MemberChangeReporter(LocalNode node) {

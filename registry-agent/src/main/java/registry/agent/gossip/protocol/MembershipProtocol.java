@@ -77,7 +77,7 @@ public class MembershipProtocol {
 
     private boolean running;
     private long nextMaintenance = Long.MIN_VALUE;
-    private long nextClaim = ProbeTarget.NEVER;
+    private long nextClaim = LocalClock.NEVER;
 
     /** The name check that startup is waiting for, or null if there is none. */
     private ProtocolEvent.@Nullable CheckName nameCheck;
@@ -85,10 +85,10 @@ public class MembershipProtocol {
     private long nameCheckStartedAt;
 
     /** The time at which the first lookups ended, from which {@code retry_max} counts. */
-    private long seedsKnownAt = ProbeTarget.NEVER;
+    private long seedsKnownAt = LocalClock.NEVER;
 
     /** The time at which {@code retry_max} expires, once the seeds are known. */
-    private long joinDeadline = ProbeTarget.NEVER;
+    private long joinDeadline = LocalClock.NEVER;
 
     /** The last member that was reported to use this node's name or ID, or null if none was. */
     private @Nullable MemberRecord conflictingMember;
@@ -190,10 +190,10 @@ public class MembershipProtocol {
             }
             case ProtocolEvent.Leave leave -> leave();
             case ProtocolEvent.Fail request ->
-                table.find(request.name()).ifPresent(member -> confirm(member.process(), false));
+                table.find(request.name()).ifPresent(member -> confirm(member.process(), /* hasExited= */ false));
             case ProtocolEvent.ForceLeave request -> forceLeave(request.name(), request.prune());
         }
-        displacements.takeUnrefuted().forEach(update -> apply(update, null, true));
+        displacements.takeUnrefuted().forEach(this::applyAndGossip);
         if (changed) {
             changed = false;
             List<MemberRecord> all = table.all();
@@ -241,7 +241,7 @@ public class MembershipProtocol {
         suspicions.tick(
                 // Ping the stored address, because the address in a report could be forged.
                 failure -> table.findByProcess(failure.process()).ifPresent(detector::pingOnce),
-                failure -> apply(failure, null, false));
+                failure -> apply(failure, null, /* shouldGossip= */ false));
         detector.tick().forEach(this::onFailure);
     }
 
@@ -286,11 +286,11 @@ public class MembershipProtocol {
         // As in Consul, a join address of this node itself counts as a successful join.
         boolean isLimited = joinPolicy.retryMax() > 0 && !found.includesSelf();
         long limit = joinPolicy.retryInterval().toMillis() * joinPolicy.retryMax();
-        joinDeadline = isLimited ? seedsKnownAt + limit : ProbeTarget.NEVER;
+        joinDeadline = isLimited ? seedsKnownAt + limit : LocalClock.NEVER;
     }
 
     private void onJoinDeadline() {
-        joinDeadline = ProbeTarget.NEVER;
+        joinDeadline = LocalClock.NEVER;
         if (!nameConflict.hasMetOthers()) {
             node.emit(new ProtocolAction.GiveUp("max join retry exhausted: could not join any retry_join address; "
                     + "check the addresses, datacenter and encrypt settings, or increase retry_max"));
@@ -300,7 +300,7 @@ public class MembershipProtocol {
     /** Returns the monotonic time at which the pending name check succeeds. */
     private long nameCheckedAt() {
         return nameCheck == null
-                ? ProbeTarget.NEVER
+                ? LocalClock.NEVER
                 : nameConflict.proceedAt(nameCheck.expectsOthers(), nameCheckStartedAt);
     }
 
@@ -344,7 +344,7 @@ public class MembershipProtocol {
         MemberRecord localRecord = node.nextVersion();
         table.putLocal(localRecord);
         changed = true;
-        dissemination.enqueue(localRecord, null, false);
+        dissemination.enqueue(localRecord, /* from= */ null, /* canWait= */ false);
     }
 
     /**
@@ -358,12 +358,12 @@ public class MembershipProtocol {
         dissemination.flush();
         for (ProbeTarget peer : detector.neighbors()) {
             pendingLeaveAcks.add(peer.id);
-            node.emit(new ProtocolAction.Ping(peer.address, true));
+            node.emit(ProtocolAction.Ping.request(peer.address));
         }
         for (MemberRecord member : table.liveExcept(node.id())) {
             if (member.server() && member.state() == State.ALIVE && pendingLeaveAcks.add(member.process())) {
                 dissemination.send(member, List.of());
-                node.emit(new ProtocolAction.Ping(Objects.requireNonNull(member.socketAddress()), true));
+                node.emit(ProtocolAction.Ping.request(Objects.requireNonNull(member.socketAddress())));
             }
         }
         if (pendingLeaveAcks.isEmpty()) {
@@ -377,7 +377,7 @@ public class MembershipProtocol {
             return;
         }
         MemberRecord left = known.withState(State.LEFT, clock.wall());
-        apply(prune ? left.markPruned() : left, null, true);
+        applyAndGossip(prune ? left.markPruned() : left);
     }
 
     // Incoming messages
@@ -410,7 +410,7 @@ public class MembershipProtocol {
         if (wantsAck) {
             table.findByProcess(from)
                     .map(MemberRecord::socketAddress)
-                    .ifPresent(address -> node.emit(new ProtocolAction.Ping(address, false)));
+                    .ifPresent(address -> node.emit(ProtocolAction.Ping.ack(address)));
             return;
         }
         detector.onAck(from);
@@ -534,7 +534,8 @@ public class MembershipProtocol {
         if (envelope.joinAddress().isEmpty()) {
             return;
         }
-        if (envelope.to().isEmpty()) {
+        boolean isRequest = envelope.to().isEmpty();
+        if (isRequest) {
             dissemination.respondToJoin(sender, envelope.joinAddress());
         } else {
             joiner.onResponse(envelope.joinAddress());
@@ -561,7 +562,7 @@ public class MembershipProtocol {
             if (!record.replaces(holder)) {
                 // Notify the sender that its name or ID is taken, and probe the holder in case it has exited. If both
                 // have the same address, skip the probe: the message is usually a delayed one from an earlier process.
-                dissemination.send(record, GossipMessage.of(null, 0, List.of(holder)));
+                dissemination.send(record, GossipMessage.withoutSender(List.of(holder)));
                 if (!record.sharesAddress(holder)) {
                     detector.probeNameHolder(holder);
                     duplicates.onDuplicate(holder, record);
@@ -573,7 +574,7 @@ public class MembershipProtocol {
             storeSenderRecord(record);
         }
         if (wantsTable) {
-            dissemination.compare(record, 1, table.all());
+            dissemination.sendTable(record);
         }
     }
 
@@ -582,9 +583,10 @@ public class MembershipProtocol {
         onUpdate(record, record.process());
         MemberRecord stored = table.find(record.name()).orElse(record);
         if (isNewProcess && isServer() && stored.equals(record)) {
-            node.emit(new ProtocolAction.Ping(Objects.requireNonNull(record.socketAddress()), false));
+            // The sender's startup waits for this acknowledgment.
+            node.emit(ProtocolAction.Ping.ack(Objects.requireNonNull(record.socketAddress())));
         } else if (isContradiction(stored, record)) {
-            dissemination.send(record, GossipMessage.of(null, 0, List.of(stored)));
+            dissemination.send(record, GossipMessage.withoutSender(List.of(stored)));
         }
     }
 
@@ -619,15 +621,15 @@ public class MembershipProtocol {
      * Marks the member with the given process ID as failed. If the member had announced that it was leaving, marks it
      * as left instead.
      *
-     * @param isRefused whether the process is known to have exited while its host is still up, for example because the
+     * @param hasExited whether the process is known to have exited while its host is still up, for example because the
      *     host refused a connection
      */
-    private void confirm(UUID process, boolean isRefused) {
+    private void confirm(UUID process, boolean hasExited) {
         table.findByProcess(process).filter(MemberRecord::isLive).ifPresent(member -> {
             boolean hasLeft = member.state() == State.LEAVING;
             State state = hasLeft ? State.LEFT : State.FAILED;
             MemberRecord departed = member.withState(state, clock.wall());
-            apply(isRefused ? departed.markExited() : departed, null, true);
+            applyAndGossip(hasExited ? departed.markExited() : departed);
         });
     }
 
@@ -660,7 +662,7 @@ public class MembershipProtocol {
                 dissemination.send(displaced, List.of(update));
             }
         } else if (update.isLive() || known == null || !known.isLive()) {
-            apply(update, from, true);
+            apply(update, from, /* shouldGossip= */ true);
         } else if (isServer() || detector.isNeighbor(update.process())) {
             suspect(known, update);
         } else if (suspicions.add(update)) {
@@ -672,7 +674,7 @@ public class MembershipProtocol {
                     update.name(),
                     update.state());
             if (!suspicions.isDisproved(update)) {
-                dissemination.enqueue(update, from, false);
+                dissemination.enqueue(update, from, /* canWait= */ false);
             }
         }
     }
@@ -715,6 +717,10 @@ public class MembershipProtocol {
         dissemination.send(failure, List.of(failure));
     }
 
+    private void applyAndGossip(MemberRecord update) {
+        apply(update, /* from= */ null, /* shouldGossip= */ true);
+    }
+
     /**
      * Merges a record into the member table, unless it is outdated.
      *
@@ -752,7 +758,7 @@ public class MembershipProtocol {
             if (update.replaces(earlier)) {
                 // Mark the earlier process as failed or left. This is needed only if that process had a different name,
                 // because otherwise the update has already replaced its record.
-                confirm(earlier.process(), true);
+                confirm(earlier.process(), /* hasExited= */ true);
             }
         }
     }
@@ -829,7 +835,7 @@ public class MembershipProtocol {
         } else if (nameConflict.isAccepted() || keepsRunningDespite(record)) {
             String line = "node name conflict; this agent keeps running but is not visible to other members: ";
             node.emit(new ProtocolAction.Log(Level.ERROR, line + record.nameConflictMessage()));
-            if (nextClaim == ProbeTarget.NEVER) {
+            if (nextClaim == LocalClock.NEVER) {
                 // Once per claim, let the servers log the conflict even if none is a neighbor.
                 liveServers().forEach(server -> dissemination.send(server, List.of()));
             }
@@ -858,7 +864,7 @@ public class MembershipProtocol {
 
     /** Contacts the process that has this node's name or ID, to check whether it is still running. */
     private void claimName() {
-        nextClaim = ProbeTarget.NEVER;
+        nextClaim = LocalClock.NEVER;
         if (conflictingMember != null) {
             dissemination.requestTable(conflictingMember);
         }

@@ -57,12 +57,11 @@ final class NameConflictResolver {
      * A gap of more than the quiet period starts a new series.
      */
     private static final class Dispute {
-        static final long NEVER = Long.MIN_VALUE / 2;
 
         private final long timeoutMillis;
         private long quietPeriodMillis = QUIET_PERIOD_MILLIS;
         private long since;
-        private long last = NEVER;
+        private long last = LocalClock.LONG_AGO;
 
         Dispute(long timeoutMillis) {
             this.timeoutMillis = timeoutMillis;
@@ -183,7 +182,7 @@ final class NameConflictResolver {
      * the process has exited and no longer uses this node's name or ID.
      */
     void onHolderDown() {
-        reports.last = Dispute.NEVER;
+        reports.last = LocalClock.LONG_AGO;
     }
 
     /** Returns whether another process has recently claimed this node's name or ID. */

@@ -10,7 +10,6 @@ import registry.agent.gossip.member.MemberRecord;
  * {@link LocalClock}.
  */
 final class ProbeTarget {
-    static final long NEVER = Long.MAX_VALUE;
 
     final UUID id;
     final String nodeId;
@@ -37,7 +36,7 @@ final class ProbeTarget {
     boolean wasHeard;
 
     /** The last time that a connection to the process was refused while it was being probed. */
-    long refusedAt = Long.MIN_VALUE / 2;
+    long refusedAt = LocalClock.LONG_AGO;
 
     /** The earliest time at which a long silence of the process is logged again. */
     long nextWarningAt = Long.MIN_VALUE;
@@ -73,11 +72,11 @@ final class ProbeTarget {
     /** The state of a suspect, which {@link FailureDetector#onAlive} discards. */
     static final class Suspicion {
         /**
-         * The time from which a lost connection, a failure report or a name conflict requires probes, or {@link #NEVER}
-         * if the process has only been silent. A lost connection also sets this time if a silent process is already
-         * being probed.
+         * The time from which a lost connection, a failure report or a name conflict requires probes, or
+         * {@link LocalClock#NEVER} if the process has only been silent. A lost connection also sets this time if a
+         * silent process is already being probed.
          */
-        long scheduledAt = NEVER;
+        long scheduledAt = LocalClock.NEVER;
 
         boolean isCounted;
         boolean isProbed;
@@ -94,7 +93,7 @@ final class ProbeTarget {
         boolean isDisconnected;
 
         boolean isScheduled() {
-            return scheduledAt != NEVER;
+            return scheduledAt != LocalClock.NEVER;
         }
     }
 }

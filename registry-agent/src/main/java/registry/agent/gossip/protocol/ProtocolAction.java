@@ -21,7 +21,15 @@ public sealed interface ProtocolAction {
      *
      * @param wantsAck true for a ping, false for a response
      */
-    record Ping(InetSocketAddress to, boolean wantsAck) implements ProtocolAction {}
+    record Ping(InetSocketAddress to, boolean wantsAck) implements ProtocolAction {
+        static Ping request(InetSocketAddress to) {
+            return new Ping(to, true);
+        }
+
+        static Ping ack(InetSocketAddress to) {
+            return new Ping(to, false);
+        }
+    }
 
     /**
      * A request to close the connection to a failed process. While that connection stays open, the transport rejects
@@ -32,7 +40,7 @@ public sealed interface ProtocolAction {
     /** A request to look up the seeds and to respond with {@link ProtocolEvent.Seeds}. */
     record FindSeeds() implements ForAgent {}
 
-    /** A notification that no other member is known to use this node's name or ID. */
+    /** A notification that no name conflict delays startup anymore. See {@link NameConflictResolver#proceedAt}. */
     record NameChecked() implements ForAgent {}
 
     /**
@@ -59,7 +67,7 @@ public sealed interface ProtocolAction {
      */
     record Announced() implements ForAgent {}
 
-    /** A notification that all neighbors have acknowledged that this node is leaving. */
+    /** A notification that all neighbors and servers have acknowledged that this node is leaving. */
     record Left() implements ForAgent {}
 
     /** A notification that the member table has changed. */

@@ -78,20 +78,20 @@ final class Suspicions {
         return removed == null ? null : removed.failure();
     }
 
-    /** Returns the time at which {@link #tick} is due, or {@link ProbeTarget#NEVER}. */
+    /** Returns the time at which {@link #tick} is due, or {@link LocalClock#NEVER}. */
     long nextDeadline() {
         return Math.min(nextPingAt(), nextExpiryAt());
     }
 
     private long nextPingAt() {
         return pending.isEmpty()
-                ? ProbeTarget.NEVER
+                ? LocalClock.NEVER
                 : pending.firstEntry().getValue().deadline() - PING_TIMEOUT_MILLIS;
     }
 
     private long nextExpiryAt() {
         return pinged.isEmpty()
-                ? ProbeTarget.NEVER
+                ? LocalClock.NEVER
                 : pinged.firstEntry().getValue().deadline();
     }
 

@@ -78,7 +78,7 @@ class ForgedRecordsTest {
         MemberRecord forged = TestRecords.forge(real, fields);
         ProtocolEvent.Message message = posesAsTheMember
                 ? new ProtocolEvent.Message(forged.process(), GossipMessage.of(forged, 0, List.of()))
-                : new ProtocolEvent.Message(new UUID(6, 6), GossipMessage.of(null, 0, List.of(forged)));
+                : new ProtocolEvent.Message(new UUID(6, 6), GossipMessage.withoutSender(List.of(forged)));
         simulation.machines.get("n2").process.take(message);
         simulation.machines.get("n4").process.take(message);
 
@@ -109,7 +109,7 @@ class ForgedRecordsTest {
         MemberRecord restart =
                 TestRecords.forge(real, Map.of("Via", new UUID(8, 8), "Incarnation", real.incarnation() + 1));
 
-        observer.take(new ProtocolEvent.Message(new UUID(6, 6), GossipMessage.of(null, 0, List.of(left, restart))));
+        observer.take(new ProtocolEvent.Message(new UUID(6, 6), GossipMessage.withoutSender(List.of(left, restart))));
 
         assertThat(observer.table.find("n1").orElseThrow().isLive()).isTrue();
         simulation.runUntil(END_MILLIS);
@@ -131,7 +131,7 @@ class ForgedRecordsTest {
         MemberRecord forged = TestRecords.forge(victim.find("n1").orElseThrow(), Map.of("RpcPort", 9));
 
         simulation.start(newcomer);
-        newcomer.process.take(new ProtocolEvent.Message(new UUID(6, 6), GossipMessage.of(null, 0, List.of(forged))));
+        newcomer.process.take(new ProtocolEvent.Message(new UUID(6, 6), GossipMessage.withoutSender(List.of(forged))));
         simulation.runUntil(END_MILLIS);
 
         assertThat(newcomer.process.table.find("n1")).isEqualTo(victim.find("n1"));

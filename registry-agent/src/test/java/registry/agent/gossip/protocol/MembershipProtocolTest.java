@@ -129,12 +129,12 @@ class MembershipProtocolTest {
         MemberRecord refutation = suspect.with(suspect.metadata(), 1, 1, State.ALIVE, 0);
         MembershipProtocol protocol = protocol(self);
         UUID from = watched.iterator().next();
-        protocol.step(1, new ProtocolEvent.Message(from, GossipMessage.of(null, 0, others)));
-        var failure = GossipMessage.of(null, 0, List.of(suspect.withState(reportedState, 0)));
+        protocol.step(1, new ProtocolEvent.Message(from, GossipMessage.withoutSender(others)));
+        var failure = GossipMessage.withoutSender(List.of(suspect.withState(reportedState, 0)));
         assertThat(protocol.step(2, new ProtocolEvent.Message(from, failure)))
                 .anyMatch(output -> output instanceof ProtocolAction.SendMessage(var to, var message)
                         && to.contains(suspect.socketAddress()));
-        protocol.step(300, new ProtocolEvent.Message(from, GossipMessage.of(null, 0, List.of(refutation))));
+        protocol.step(300, new ProtocolEvent.Message(from, GossipMessage.withoutSender(List.of(refutation))));
         for (long now = protocol.wakeAt(); now < 2_000; now = protocol.wakeAt()) {
             assertThat(protocol.step(now, new ProtocolEvent.Tick(now)))
                     .noneMatch(output -> output instanceof ProtocolAction.Log);
@@ -147,8 +147,8 @@ class MembershipProtocolTest {
         MembershipProtocol protocol = protocol(member("n1", 8301));
         MemberRecord suspect = member("n2", 8302);
         var reporter = new UUID(1, 1);
-        var alive = GossipMessage.of(null, 0, List.of(suspect));
-        var failed = GossipMessage.of(null, 0, List.of(suspect.withState(State.FAILED, 0)));
+        var alive = GossipMessage.withoutSender(List.of(suspect));
+        var failed = GossipMessage.withoutSender(List.of(suspect.withState(State.FAILED, 0)));
         protocol.step(1, new ProtocolEvent.Message(reporter, alive));
         if (wasHeard) {
             protocol.step(2, new ProtocolEvent.Ping(suspect.process(), false));
@@ -212,7 +212,7 @@ class MembershipProtocolTest {
         protocol.step(1, new ProtocolEvent.Publish(new TreeMap<>(Map.of(NODE_INDEX, "9"))));
         MemberRecord rival = TestRecords.forge(member("n2", 8302), Map.of("Name", "n1"));
         var record = List.of(TestRecords.forge(rival, Map.of("Incarnation", 100)));
-        var relayed = new ProtocolEvent.Message(new UUID(1, 1), GossipMessage.of(null, 0, record));
+        var relayed = new ProtocolEvent.Message(new UUID(1, 1), GossipMessage.withoutSender(record));
 
         protocol.step(2, claim(rival, "20"));
         assertThat(protocol.step(3, relayed)).doesNotContain(new ProtocolAction.Changed());

@@ -242,7 +242,7 @@ class NameConflictSimulationTest {
                             site.simulation.now,
                             "Metadata",
                             Map.of(CLUSTER_ID, CLUSTER, NODE_INDEX, "999")));
-            var message = new ProtocolEvent.Message(new UUID(2, 2), GossipMessage.of(null, 0, List.of(forged)));
+            var message = new ProtocolEvent.Message(new UUID(2, 2), GossipMessage.withoutSender(List.of(forged)));
 
             site.observers.forEach(observer -> requireNonNull(observer.process).take(message));
 
