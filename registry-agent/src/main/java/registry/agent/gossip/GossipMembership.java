@@ -363,7 +363,7 @@ public final class GossipMembership implements Membership {
     private void awaitAcceptance() throws IOException {
         try {
             List<Seed> joined =
-                    options.startJoin().isEmpty() ? List.of() : flatten(dialer.dialAll(options.startJoin()));
+                    options.startJoin().isEmpty() ? List.of() : flatten(dialer.addReachable(options.startJoin()));
             awaitNameCheck();
             if (!joined.isEmpty()) {
                 joinTargets.requireSameDatacenter(joined);
@@ -561,7 +561,7 @@ public final class GossipMembership implements Membership {
     @Override
     public int join(List<String> addresses) {
         opened.join();
-        Map<String, List<Seed>> dialed = dialer.dialAll(addresses);
+        Map<String, List<Seed>> dialed = dialer.addReachable(addresses);
         List<Seed> reachable = flatten(dialed);
         reachable.forEach(joinTargets::expectResponse);
         protocol.accept(new ProtocolEvent.Join(reachable));

@@ -163,8 +163,8 @@ final class GossipSocket extends Socket {
      */
     private @Nullable Session acceptHandshake() throws IOException {
         InputStream in = buffered();
-        in.mark(COOKIE.length);
-        if (Arrays.equals(in.readNBytes(COOKIE.length), Handshake.MAGIC)) {
+        in.mark(Handshake.MAGIC.length);
+        if (Arrays.equals(in.readNBytes(Handshake.MAGIC.length), Handshake.MAGIC)) {
             return Handshake.accept(Handshake.Context.GOSSIP, sockets.keyring(), in, super.getOutputStream());
         }
         in.reset();

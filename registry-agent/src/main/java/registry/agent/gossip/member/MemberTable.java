@@ -58,12 +58,15 @@ public final class MemberTable {
     @GuardedBy("this")
     private final SortedMap<String, MemberEntry> members = new TreeMap<>();
 
+    /** The keys of {@link #members}, by process ID. */
+    @GuardedBy("this")
+    private final Map<UUID, String> keysByProcess = new HashMap<>();
+
     /**
-     * An index from process IDs, and from the node IDs of live members, to the keys of {@link #members}. A renamed node
-     * shares its node ID with the record of its previous name.
+     * The keys of the live members, by node ID. A renamed node shares its node ID with the record of its previous name.
      */
     @GuardedBy("this")
-    private final Map<Object, String> keys = new HashMap<>();
+    private final Map<String, String> liveKeysByNodeId = new HashMap<>();
 
     @GuardedBy("this")
     private final TreeSet<MemberRecord> departed = new TreeSet<>(EVICTION_ORDER);
@@ -108,9 +111,9 @@ public final class MemberTable {
         }
         members.put(key, new MemberEntry(record, bytes));
         cachedPeers = null;
-        keys.put(record.process(), key);
+        keysByProcess.put(record.process(), key);
         if (record.isLive()) {
-            keys.put(record.id(), key);
+            liveKeysByNodeId.put(record.id(), key);
         }
         totalBytes += bytes;
         if (record.state() == State.FAILED || record.state() == State.LEFT) {
@@ -123,8 +126,8 @@ public final class MemberTable {
         String key = key(record.name());
         totalBytes -= Objects.requireNonNull(members.remove(key)).bytes;
         cachedPeers = null;
-        keys.remove(record.process(), key);
-        keys.remove(record.id(), key);
+        keysByProcess.remove(record.process(), key);
+        liveKeysByNodeId.remove(record.id(), key);
         departed.remove(record);
     }
 
@@ -185,7 +188,7 @@ public final class MemberTable {
     // The lambdas run inside this synchronized method, so they hold the lock.
     @SuppressWarnings("GuardedBy")
     public synchronized Optional<MemberRecord> displacedBy(MemberRecord update) {
-        return Stream.of(key(update.name()), keys.get(update.id()))
+        return Stream.of(key(update.name()), liveKeysByNodeId.get(update.id()))
                 .filter(Objects::nonNull)
                 .flatMap(key -> Stream.ofNullable(recordAt(key)))
                 .filter(holder -> holder.isLive() && update.incarnation() >= holder.incarnation())
@@ -305,7 +308,7 @@ public final class MemberTable {
 
     /** Returns the member with the given process ID, if any. */
     public synchronized Optional<MemberRecord> findByProcess(UUID process) {
-        return Optional.ofNullable(recordAt(keys.get(process)));
+        return Optional.ofNullable(recordAt(keysByProcess.get(process)));
     }
 
     /**
@@ -314,7 +317,7 @@ public final class MemberTable {
      */
     public synchronized List<MemberRecord> findConflicts(MemberRecord record) {
         List<MemberRecord> conflicts = new ArrayList<>();
-        for (String key : new String[] {key(record.name()), keys.get(record.id())}) {
+        for (String key : new String[] {key(record.name()), liveKeysByNodeId.get(record.id())}) {
             MemberRecord known = recordAt(key);
             if (known != null && known.isLive() && known.conflictsWith(record) && !conflicts.contains(known)) {
                 conflicts.add(known);

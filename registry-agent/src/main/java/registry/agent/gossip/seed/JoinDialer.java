@@ -20,18 +20,16 @@ import registry.common.encryption.HandshakeRejectedException;
 import registry.common.net.HostPort;
 import registry.common.net.IpAddresses;
 
-/**
- * A helper for {@code join} requests. It checks each requested address for a reachable agent, and adds the reachable
- * addresses to {@link RetryJoin}. Errors use Consul's format.
- */
+/** A helper for {@code join} requests. Errors use Consul's format. */
 public record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
     /**
-     * Connects to each address in turn, and returns the seeds at which an agent responded, by requested address. A host
-     * name stands for all of its IP addresses. Blocks until all addresses have been tried.
+     * Connects to each address in turn, and adds it to {@link #seeds} if an agent responds. Returns the seeds at which
+     * an agent responded, by requested address. A host name stands for all of its IP addresses. Blocks until all
+     * addresses have been tried.
      *
      * @throws ApiException if no agent responded. The message contains one error for each address.
      */
-    public Map<String, List<Seed>> dialAll(List<String> addresses) {
+    public Map<String, List<Seed>> addReachable(List<String> addresses) {
         Map<String, List<Seed>> reachable = new LinkedHashMap<>();
         List<String> errors = new ArrayList<>();
         for (String address : addresses) {

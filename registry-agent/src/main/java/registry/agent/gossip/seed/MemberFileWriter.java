@@ -47,7 +47,7 @@ public final class MemberFileWriter implements AutoCloseable {
         this.seeds = seeds;
         this.keyring = keyring;
         this.clock = clock;
-        writer = new BackgroundWriter("gossip-member-file", clock, this::save);
+        writer = new BackgroundWriter("gossip-member-file", clock, this::saveAndConfirmKeyring);
     }
 
     /** Schedules a write unless one is already scheduled. Does not block. */
@@ -65,10 +65,10 @@ public final class MemberFileWriter implements AutoCloseable {
     }
 
     /**
-     * Saves the members, unless this node is not alive or knows no other live member. The previous list is more useful
-     * than an empty one.
+     * Does nothing if this node is not alive or knows no other live member. The previous list is more useful than an
+     * empty one.
      */
-    private void save() throws IOException {
+    private void saveAndConfirmKeyring() throws IOException {
         List<MemberRecord> others = table.liveExcept(localProcess);
         if (others.isEmpty()
                 || table.findByProcess(localProcess)

@@ -40,10 +40,17 @@ public final class GossipEventLoop extends Protocol {
     /** The approximate memory that a queued event needs in addition to its content. */
     private static final int EVENT_OVERHEAD_BYTES = 256;
 
+    /** The maximum memory of the received datagrams that are queued for the event loop. */
+    private static final int MAX_QUEUED_DATAGRAM_BYTES = 1 << 20;
+
+    // A TCP ping and its response each consist of one byte. Longer messages are JSON.
+    private static final byte PING = 1;
+    private static final byte PING_ACK = 0;
+
     private final Semaphore queueSpace = new Semaphore(MAX_QUEUED_BYTES, true);
 
     /** Separate from {@link #queueSpace}, so that TCP messages cannot crowd out heartbeats. */
-    private final Semaphore datagramSpace = new Semaphore(1 << 20);
+    private final Semaphore datagramSpace = new Semaphore(MAX_QUEUED_DATAGRAM_BYTES);
 
     private final GossipConfig config;
     private final Inbox inbox;
@@ -182,7 +189,7 @@ public final class GossipEventLoop extends Protocol {
     static ProtocolEvent decode(UUID from, Message message) {
         byte[] bytes = message.getArray();
         return message.getLength() == 1
-                ? new ProtocolEvent.Ping(from, bytes[message.getOffset()] != 0)
+                ? new ProtocolEvent.Ping(from, bytes[message.getOffset()] != PING_ACK)
                 : new ProtocolEvent.Message(
                         from, Json.read(bytes, message.getOffset(), message.getLength(), GossipMessage.class));
     }
@@ -204,7 +211,7 @@ public final class GossipEventLoop extends Protocol {
             case ProtocolAction.ForAgent forAgent -> agent.accept(forAgent);
             case ProtocolAction.SendMessage(List<InetSocketAddress> to, GossipMessage message) ->
                 sendMessage(to, message);
-            case ProtocolAction.Ping ping -> send(ping.to(), new byte[] {(byte) (ping.wantsAck() ? 1 : 0)});
+            case ProtocolAction.Ping ping -> send(ping.to(), new byte[] {ping.wantsAck() ? PING : PING_ACK});
             case ProtocolAction.Disconnect disconnect -> tcp().disconnect(toAddress(disconnect.from()));
             case ProtocolAction.Send(Datagram datagram, InetSocketAddress to) ->
                 datagrams().send(datagram, to);

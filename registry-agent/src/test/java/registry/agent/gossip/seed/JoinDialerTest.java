@@ -41,7 +41,7 @@ class JoinDialerTest {
         InetAddress second = InetAddress.ofLiteral("127.0.0.3");
         try (var _ = start(node("n1", port));
                 var _ = start(config(node("n2", port), "dc1", second))) {
-            var reachable = dialer.dialAll(List.of("unknown.test", NAME));
+            var reachable = dialer.addReachable(List.of("unknown.test", NAME));
             assertThat(reachable).containsOnlyKeys(NAME);
             assertThat(reachable.get(NAME))
                     .extracting(Seed::addressText)
@@ -54,7 +54,8 @@ class JoinDialerTest {
     void reportsEveryAddressOfNameWhenNoAgentResponds() throws IOException {
         int port = freePort();
         JoinDialer dialer = dialer(port, "127.0.0.1", "127.0.0.3");
-        assertThatThrownBy(() -> dialer.dialAll(List.of(NAME, "unknown.test"))).hasMessage("""
+        assertThatThrownBy(() -> dialer.addReachable(List.of(NAME, "unknown.test")))
+                .hasMessage("""
                         3 errors occurred:
                         \t* Failed to join 127.0.0.1: dial tcp 127.0.0.1:%1$d: connect: connection refused
                         \t* Failed to join 127.0.0.3: dial tcp 127.0.0.3:%1$d: connect: connection refused
