@@ -27,6 +27,8 @@ import registry.server.health.HealthEndpoint;
  * {@link AnyDatacenter} describes the returned index.
  */
 public record DatacenterFailoverClient(ServerClient serverClient) implements ServerClient.Forwarding {
+    private static final int LOCAL_CODE = 0;
+
     public static boolean isKnown(ServerClient servers, String datacenter) {
         return datacenter.equals(AnyDatacenter.NAME) || servers.datacenters().contains(datacenter);
     }
@@ -77,12 +79,12 @@ public record DatacenterFailoverClient(ServerClient serverClient) implements Ser
             selection = select(probe, query.maxWait());
         }
         Target target = selection.target();
-        ServerRequest read = query.streamed(query.streamed() && selection.lost() == null);
+        ServerRequest read = query.streamed(query.streamed() && selection.searchError() == null);
         ApiResponse response = target.servers().call(read.waiting(0, Duration.ZERO));
         // A response without a usable instance would tell the caller that no datacenter has one. A
         // datacenter that could not be queried might have one, so report its error instead.
-        if (selection.lost() != null && !hasUsableInstance(response)) {
-            throw selection.lost();
+        if (selection.searchError() != null && !hasUsableInstance(response)) {
+            throw selection.searchError();
         }
         return response.withIndex(AnyDatacenter.index(Math.max(1, response.index()), target.code()));
     }
@@ -103,7 +105,7 @@ public record DatacenterFailoverClient(ServerClient serverClient) implements Ser
         List<String> names = serverClient.datacenters();
         List<String> sorted = names.stream().sorted().toList();
         var targets = new ArrayList<Target>();
-        targets.add(new Target(serverClient, 0));
+        targets.add(new Target(serverClient, LOCAL_CODE));
         for (String name : names.subList(0, Math.min(AnyDatacenter.MAX_CODE, names.size()))) {
             int code = 1 + sorted.indexOf(name) % AnyDatacenter.MAX_CODE;
             targets.add(new Target(serverClient.in(name), code));
@@ -142,20 +144,20 @@ public record DatacenterFailoverClient(ServerClient serverClient) implements Ser
      *
      * @param elsewhere a blocking query for each datacenter that was queried and had no passing instance. Each query
      *     returns when the instances in its datacenter change.
-     * @param lost the reason why the search was incomplete: a datacenter could not be queried, or discovery has not
-     *     finished. Null if the search was complete or found a passing instance.
+     * @param searchError the reason why the search was incomplete: a datacenter could not be queried, or discovery has
+     *     not finished. Null if the search was complete or found a passing instance.
      */
     private record Selection(
             Target target,
             List<Callable<ApiResponse>> elsewhere,
-            @Nullable ApiException lost) {}
+            @Nullable ApiException searchError) {}
 
     /** Selects the first datacenter with a passing instance, or the local one if there is none. */
     private Selection select(ServerRequest probe, Duration maxWait) throws InterruptedException {
         List<Target> targets = targets();
         var elsewhere = new ArrayList<Callable<ApiResponse>>();
         var searched = new BitSet();
-        ApiException lost = null;
+        ApiException searchError = null;
         for (Target target : targets) {
             try {
                 ApiResponse response = target.servers().call(probe);
@@ -165,23 +167,24 @@ public record DatacenterFailoverClient(ServerClient serverClient) implements Ser
                 searched.set(target.code());
                 elsewhere.add(() -> target.servers().call(probe.waiting(response.index(), maxWait)));
             } catch (ApiException e) {
-                if (target.code() == 0) {
+                if (target.code() == LOCAL_CODE) {
                     throw e;
                 }
-                lost = e;
+                searchError = e;
             }
         }
-        lost = lost == null ? discoveryError(probe) : lost;
-        if (lost != null) {
-            lost = new ApiException(lost.kind(), lost.text(), new IncompleteSearchException(searched));
+        searchError = searchError == null ? discoveryError(probe) : searchError;
+        if (searchError != null) {
+            searchError =
+                    new ApiException(searchError.kind(), searchError.text(), new IncompleteSearchException(searched));
         }
-        return new Selection(targets.getFirst(), elsewhere, lost);
+        return new Selection(targets.getFirst(), elsewhere, searchError);
     }
 
     /**
-     * Returns an error if some remote datacenters may not have been discovered yet, and otherwise null. To find out,
-     * this method sends a query to the nonexistent datacenter "any". That query fails with {@code UNREACHABLE} while
-     * discovery is incomplete, and with a different error afterward.
+     * Returns an error if some remote datacenters may not have been discovered yet, and otherwise null. Only servers
+     * know this, and their status does not report it, so this method sends a query to the nonexistent datacenter "any".
+     * That query fails with {@code UNREACHABLE} while discovery is incomplete, and with a different error afterward.
      */
     private @Nullable ApiException discoveryError(ServerRequest probe) throws InterruptedException {
         try {

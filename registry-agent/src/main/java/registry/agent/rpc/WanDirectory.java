@@ -88,7 +88,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     private final Map<String, String> datacenterByAddress = new ConcurrentHashMap<>();
 
     private final Map<String, RemoteDatacenterClient> clients = new ConcurrentHashMap<>();
-    private final Loop resolver = new Loop("wan-resolver", Clock.PLATFORM, _ -> resolveAll());
+    private final Loop resolver = new Loop("wan-resolver", Clock.PLATFORM, _ -> resolveAndDial());
 
     /**
      * Creates an empty directory.
@@ -129,7 +129,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
      * Resolves the configured names periodically, because their DNS records may change, and dials the addresses that
      * have no responsive connection.
      */
-    private Duration resolveAll() {
+    private Duration resolveAndDial() {
         List<Entry> current = new ArrayList<>();
         for (String name : config.wan().servers()) {
             Set<String> addresses = resolve(name);
@@ -274,7 +274,7 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
     }
 
     private void stopDiscovery(String address) {
-        // The handshake runs on another thread, so this method can run while resolveAll() is still
+        // The handshake runs on another thread, so this method can run while resolveAndDial() is still
         // adding the dialer to the map. computeIfPresent() waits for that computeIfAbsent() call to
         // finish, so it still finds and closes the dialer.
         discoveryDialers.computeIfPresent(address, (key, discovery) -> {
