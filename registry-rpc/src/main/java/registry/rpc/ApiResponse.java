@@ -19,8 +19,8 @@ import registry.common.util.ByteArrays;
  * @param contentType the media type, or null if the response has no body
  * @param body the body, which may be shared between responses and must not be modified
  * @param headers the headers specific to this response, in addition to the standard ones
- * @param content a streaming body that replaces {@code body} in a large response, or null. It must be written only
- *     once, on a thread that is allowed to block.
+ * @param content a streaming body that replaces {@code body} in a large response, or null. Writing it may block, and is
+ *     not always {@linkplain StreamingBody repeatable}.
  * @param queryMeta the query metadata reported by the server
  */
 public record ApiResponse(
@@ -159,7 +159,8 @@ public record ApiResponse(
 
     /**
      * Returns a copy whose streaming body has been read into memory. Returns this response if it has no streaming body
-     * or the body exceeds {@code maxBytes}.
+     * or the body exceeds {@code maxBytes}. In the latter case, a part of the body may have been written already, so
+     * the caller may use only a {@linkplain StreamingBody repeatable} body afterward.
      */
     public ApiResponse buffered(int maxBytes) {
         if (content == null || content.minBytes() > maxBytes) {

@@ -32,7 +32,7 @@ public final class ChunkWriter {
     /** The memory of a response that is being sent: two chunks and smaller buffers. */
     private static final int STREAM_BYTES = 2 * CHUNK_BYTES + (64 << 10);
 
-    private static final byte[] EMPTY = RpcCodec.chunk(new Chunk(ByteBuffer.allocate(0), false));
+    private static final byte[] EMPTY = RpcCodec.encodeChunk(new Chunk(ByteBuffer.allocate(0), false));
 
     private final SynchronousQueue<byte[]> chunks = new SynchronousQueue<>();
     private final CountDownLatch firstRead = new CountDownLatch(1);
@@ -90,7 +90,7 @@ public final class ChunkWriter {
         private final ByteBuffer buffer = ByteBuffer.allocate(CHUNK_BYTES);
 
         void handOver(boolean last) throws IOException {
-            add(RpcCodec.chunk(new Chunk(buffer.flip(), last)));
+            add(RpcCodec.encodeChunk(new Chunk(buffer.flip(), last)));
             buffer.clear();
         }
 

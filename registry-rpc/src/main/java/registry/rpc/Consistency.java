@@ -1,6 +1,6 @@
 package registry.rpc;
 
-/** The consistency mode of a query, as in Consul 1.9.8. */
+/** The consistency mode of a query, as in Consul 1.9.8. The ordinal is part of the wire format. */
 public enum Consistency {
     /** The leader serves the query, provided that it has recently heard from a quorum. */
     DEFAULT,

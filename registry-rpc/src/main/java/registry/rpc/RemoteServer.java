@@ -141,14 +141,14 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
         if (!isWrite || retryState.requestId() != null) {
             retriableRequests.add(response);
         }
-        boolean isPending = !isWrite;
+        boolean needsCancel = !isWrite;
         try {
             byte[] bytes = response.get();
-            isPending = false;
+            needsCancel = false;
             return RpcCodec.decodeResponse(bytes, out -> fetch(connection, id, out));
         } catch (ExecutionException e) {
             Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
-            isPending &= !(cause instanceof PeerConnection.RequestRejectedException);
+            needsCancel &= !(cause instanceof PeerConnection.RequestRejectedException);
             throw failure(cause, isWrite);
         } catch (RpcCodec.MalformedFrameException e) {
             throw failure(e, isWrite);
@@ -160,7 +160,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
             throw e;
         } finally {
             retriableRequests.remove(response);
-            if (isPending) {
+            if (needsCancel) {
                 cancel(connection, id);
             }
         }
@@ -212,7 +212,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
         boolean complete = false;
         try {
             while (!complete) {
-                ChunkWriter.Chunk chunk = RpcCodec.chunk(connection
+                ChunkWriter.Chunk chunk = RpcCodec.decodeChunk(connection
                         .call(RpcCodec.FETCH_CHUNK, ByteArrays.of(id), timeoutMillis, ENQUEUE_TIMEOUT_MILLIS)
                         .get());
                 ByteBuffer content = chunk.bytes();
@@ -254,7 +254,7 @@ public final class RemoteServer implements RpcTarget, AutoCloseable {
                         onTimeout.run();
                     } else if (error == null) {
                         try {
-                            onStatus.accept(RpcCodec.status(bytes), System.nanoTime() - startNanos);
+                            onStatus.accept(RpcCodec.decodeStatus(bytes), System.nanoTime() - startNanos);
                         } catch (RpcCodec.MalformedFrameException | ApiException e) {
                             // Ignore the error. If it persists, the next request to this server reports it.
                         }

@@ -34,12 +34,26 @@ public final class RpcCodec {
 
     private static final byte STREAMED = 4;
     private static final byte RETRY = 8;
-    private static final int REQUEST_HEADER_BYTES = 1 + 1 + 1 + Integer.BYTES + 3 * Long.BYTES;
+
+    /** The flags, route kind and consistency, the leader wait, and the attempt ID, index and wait time. */
+    private static final int REQUEST_HEADER_BYTES = 3 * Byte.BYTES + Integer.BYTES + 3 * Long.BYTES;
+
+    // The positions of a request's strings. The parameters are pairs of name and value.
+    private static final int ROUTE_POSITION = 0;
+    private static final int NAME_POSITION = 1;
+    private static final int TOKEN_POSITION = 2;
+    private static final int CLIENT_POSITION = 3;
+    private static final int FIRST_PARAM_POSITION = 4;
 
     private static final byte KNOWN_LEADER = 1;
     private static final byte FILTERED = 2;
     private static final byte CHUNKED = 4;
-    private static final int RESPONSE_HEADER_BYTES = 1 + 1 + Short.BYTES + 2 * Long.BYTES;
+
+    /** The outcome and flags, the HTTP status, and the index and last contact. */
+    private static final int RESPONSE_HEADER_BYTES = 2 * Byte.BYTES + Short.BYTES + 2 * Long.BYTES;
+
+    /** The outcome, and the flag that marks the last chunk. */
+    private static final int CHUNK_HEADER_BYTES = 2 * Byte.BYTES;
 
     private static final byte OK = 0;
     private static final byte ERROR = 1;
@@ -107,7 +121,7 @@ public final class RpcCodec {
                 Duration wait = Duration.ofNanos(Math.clamp(in.getLong(), 0, MAX_WAIT.toNanos()));
                 List<String> strings = readStrings(in);
                 Map<String, List<String>> params = new TreeMap<>();
-                for (int i = 4; i < strings.size(); i += 2) {
+                for (int i = FIRST_PARAM_POSITION; i < strings.size(); i += 2) {
                     params.computeIfAbsent(strings.get(i), _ -> new ArrayList<>(1))
                             .add(strings.get(i + 1));
                 }
@@ -120,15 +134,15 @@ public final class RpcCodec {
                         id,
                         write,
                         new ServerRequest(
-                                route(routes, strings.get(0), kind),
-                                /* name= */ strings.get(1),
+                                route(routes, strings.get(ROUTE_POSITION), kind),
+                                strings.get(NAME_POSITION),
                                 params,
                                 consistency,
                                 index,
                                 wait,
-                                new Credential.Token(strings.get(2)),
+                                new Credential.Token(strings.get(TOKEN_POSITION)),
                                 (flags & STREAMED) != 0,
-                                /* client= */ strings.get(3),
+                                strings.get(CLIENT_POSITION),
                                 ByteArrays.readRemaining(in)));
             });
         }
@@ -240,14 +254,14 @@ public final class RpcCodec {
         });
     }
 
-    public static byte[] chunk(ChunkWriter.Chunk chunk) {
-        ByteBuffer out = ByteBuffer.allocate(2 + chunk.bytes().remaining());
+    public static byte[] encodeChunk(ChunkWriter.Chunk chunk) {
+        ByteBuffer out = ByteBuffer.allocate(CHUNK_HEADER_BYTES + chunk.bytes().remaining());
         out.put(OK).put((byte) (chunk.last() ? 1 : 0)).put(chunk.bytes().duplicate());
         return out.array();
     }
 
     /** Decodes a chunk, whose content is a view of {@code bytes}. */
-    public static ChunkWriter.Chunk chunk(byte[] bytes) throws MalformedFrameException {
+    public static ChunkWriter.Chunk decodeChunk(byte[] bytes) throws MalformedFrameException {
         return read(bytes, in -> {
             throwIfError(in);
             boolean last = in.get() != 0;
@@ -255,11 +269,11 @@ public final class RpcCodec {
         });
     }
 
-    public static byte[] status(RemoteServer.Status status) {
+    public static byte[] encodeStatus(RemoteServer.Status status) {
         return ByteArrays.of(OK, Json.write(status));
     }
 
-    public static RemoteServer.Status status(byte[] bytes) throws MalformedFrameException {
+    public static RemoteServer.Status decodeStatus(byte[] bytes) throws MalformedFrameException {
         return read(bytes, in -> {
             throwIfError(in);
             return Json.read(bytes, in.position(), in.remaining(), RemoteServer.Status.class);

@@ -51,12 +51,12 @@ class ChunkWriterTest {
             }
             var fetched = new ChunkWriter();
             startWriter(fetched);
-            ChunkWriter.Chunk chunk = RpcCodec.chunk(fetched.read());
+            ChunkWriter.Chunk chunk = RpcCodec.decodeChunk(fetched.read());
             while (!chunk.bytes().hasRemaining()) {
                 assertThat(chunk.last()).isFalse();
-                chunk = RpcCodec.chunk(fetched.read());
+                chunk = RpcCodec.decodeChunk(fetched.read());
             }
-            assertThat(RpcCodec.chunk(chunk)).containsExactly(0, 1, 7);
+            assertThat(RpcCodec.encodeChunk(chunk)).containsExactly(0, 1, 7);
             assertThat(chunk.last()).isTrue();
         } finally {
             unread.forEach(Thread::interrupt);

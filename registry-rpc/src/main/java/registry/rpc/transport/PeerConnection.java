@@ -204,8 +204,10 @@ public final class PeerConnection {
     private static final byte REQUEST = 2;
     private static final byte REPLY = 3;
     private static final byte REJECTION = 4;
-    private static final int LENGTH_BYTES = 4;
-    private static final int HEADER_BYTES = 10;
+    private static final int LENGTH_BYTES = Integer.BYTES;
+
+    /** The frame kind, the call ID and the message type. */
+    private static final int HEADER_BYTES = Byte.BYTES + Long.BYTES + Byte.BYTES;
 
     /** The size of a connection's read buffer and of its write buffer. */
     static final int BUFFER_BYTES = 8 << 10;
@@ -404,6 +406,10 @@ public final class PeerConnection {
         return queue.offer(new SendQueue.Frame(header.array(), body, isReply), waitMillis);
     }
 
+    private void sendEmptyFrame(byte kind) {
+        send(kind, /* id= */ 0, /* type= */ (byte) 0, ByteArrays.NONE, /* waitMillis= */ 0);
+    }
+
     private void writeLoop() {
         try {
             queue.writeTo(new BufferedOutputStream(out, BUFFER_BYTES));
@@ -459,7 +465,7 @@ public final class PeerConnection {
         lastRead = System.nanoTime();
         expectingResponse = false;
         switch (kind) {
-            case PING -> send(PONG, 0, (byte) 0, ByteArrays.NONE, 0);
+            case PING -> sendEmptyFrame(PONG);
             case PONG -> {}
             case REQUEST -> accept(request);
             case REPLY, REJECTION -> {
@@ -525,7 +531,7 @@ public final class PeerConnection {
         } else if (sinceLastReadNanos > intervalNanos && now - lastPing > intervalNanos) {
             lastPing = now;
             expectResponse(now);
-            send(PING, 0, (byte) 0, ByteArrays.NONE, 0);
+            sendEmptyFrame(PING);
         }
     }
 

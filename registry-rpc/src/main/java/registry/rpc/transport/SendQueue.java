@@ -77,7 +77,7 @@ final class SendQueue {
                 return false;
             }
             frames.add(frame);
-            backlogChange = count(frame, frame.size());
+            backlogChange = addBytes(frame, frame.size());
             notEmpty.signal();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -91,7 +91,7 @@ final class SendQueue {
 
     /** Updates the sizes and returns the change to report. */
     @GuardedBy("lock")
-    private long count(Frame frame, long deltaBytes) {
+    private long addBytes(Frame frame, long deltaBytes) {
         long before = replyBytes;
         long after = frame.isReply() ? before + deltaBytes : before;
         bytes += deltaBytes;
@@ -120,11 +120,11 @@ final class SendQueue {
             byte[] body = frame.body();
             for (int from = 0; from < body.length; from += MAX_WRITE_BYTES) {
                 if (from > 0) {
-                    written(frame, 0);
+                    recordWritten(frame, /* freedBytes= */ 0);
                 }
                 out.write(body, from, Math.min(MAX_WRITE_BYTES, body.length - from));
             }
-            written(frame, frame.size());
+            recordWritten(frame, frame.size());
         }
     }
 
@@ -140,11 +140,11 @@ final class SendQueue {
         }
     }
 
-    private void written(Frame frame, long freedBytes) {
+    private void recordWritten(Frame frame, long freedBytes) {
         long backlogChange;
         lock.lock();
         try {
-            backlogChange = closed ? 0 : count(frame, -freedBytes);
+            backlogChange = closed ? 0 : addBytes(frame, -freedBytes);
             progress.signalAll();
         } finally {
             lock.unlock();

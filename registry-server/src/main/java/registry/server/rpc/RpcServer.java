@@ -146,7 +146,7 @@ public final class RpcServer implements PeerConnection.Handler {
                     request.reply(new byte[0]);
                 }
                 case RpcCodec.STATUS ->
-                    request.reply(RpcCodec.status(new RemoteServer.Status(
+                    request.reply(RpcCodec.encodeStatus(new RemoteServer.Status(
                             local.leaderAddress().orElse(""),
                             local.peers(),
                             local.freshness(),

@@ -72,7 +72,7 @@ public final class RpcFuzzer {
                 .withBody(TXN.replace("set", "get").getBytes(UTF_8)));
         add(TestServer.query("GET /v1/health/service/", "s", 0, Duration.ZERO, "tag=t", "filter=Node.Node==n"));
         Corpus.add(RpcCodec.encodeResponse(ApiResponse.json(Json.write(true)).with("Header", "value")));
-        Corpus.add(RpcCodec.status(RemoteServer.Status.NONE));
+        Corpus.add(RpcCodec.encodeStatus(RemoteServer.Status.NONE));
         Corpus.add(RpcCodec.error(ApiException.noLeader()));
     }
 
@@ -86,8 +86,8 @@ public final class RpcFuzzer {
 
     public static void fuzzerTestOneInput(byte[] input) throws Exception {
         decode(() -> RpcCodec.decodeResponse(input, _ -> {}));
-        decode(() -> RpcCodec.status(input));
-        decode(() -> RpcCodec.chunk(input));
+        decode(() -> RpcCodec.decodeStatus(input));
+        decode(() -> RpcCodec.decodeChunk(input));
         RpcCodec.RpcRequest frame = decode(() -> RpcCodec.RpcRequest.of(input, ServerRoutes::find));
         if (frame == null) {
             return;

@@ -185,7 +185,7 @@ class RpcServerTest {
             var isResponsive = new CompletableFuture<Boolean>();
             remote.requestStatus((_, _) -> isResponsive.complete(true), () -> isResponsive.complete(false));
             await().during(Duration.ofMillis(1_500)).until(() -> !isResponsive.isDone());
-            status.get().reply(RpcCodec.status(RemoteServer.Status.NONE));
+            status.get().reply(RpcCodec.encodeStatus(RemoteServer.Status.NONE));
             assertThat(isResponsive.get()).isTrue();
         }
     }
