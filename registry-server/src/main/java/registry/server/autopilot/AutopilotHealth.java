@@ -1,6 +1,7 @@
 package registry.server.autopilot;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.SortedMap;
 
@@ -15,8 +16,8 @@ public record AutopilotHealth(boolean healthy, int failureTolerance, List<Server
      *
      * @param status the gossip state in lowercase, such as {@code alive} or {@code failed}, or {@code none} if the
      *     server is not a gossip member
-     * @param stableSince the time of the last health change, in RFC 3339 format, or {@code 0001-01-01T00:00:00Z} if the
-     *     server has not been seen healthy yet
+     * @param stableSince the time of the last health change, or {@code 0001-01-01T00:00:00Z} if the server has not been
+     *     seen healthy yet
      */
     public record ServerHealth(
             String id,
@@ -30,6 +31,6 @@ public record AutopilotHealth(boolean healthy, int failureTolerance, List<Server
             long lastTerm,
             long lastIndex,
             boolean healthy,
-            String stableSince,
+            Instant stableSince,
             SortedMap<String, String> meta) {}
 }

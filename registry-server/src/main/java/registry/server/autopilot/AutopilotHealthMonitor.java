@@ -14,6 +14,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import registry.api.AutopilotConfig;
 import registry.api.Node;
+import registry.api.json.Json;
 import registry.common.identity.MembershipView;
 import registry.common.task.Clock;
 import registry.server.autopilot.AutopilotHealth.ServerHealth;
@@ -32,8 +33,6 @@ public final class AutopilotHealthMonitor {
 
     /** The {@code LastContact} value that is reported for a server that has not responded to this leader. */
     private static final Duration UNKNOWN_CONTACT = Duration.ofNanos(-1);
-
-    private static final Instant NEVER = Instant.parse("0001-01-01T00:00:00Z");
 
     private final StateStore store;
     private final Consensus consensus;
@@ -69,11 +68,12 @@ public final class AutopilotHealthMonitor {
 
     public Duration run(long term) {
         consensus.configure(config());
-        health();
+        evaluate();
         return CHECK_INTERVAL;
     }
 
-    public AutopilotHealth health() {
+    /** Returns the current health, and records the time of each server's change for {@code StableSince}. */
+    public AutopilotHealth evaluate() {
         AutopilotConfig config = config();
         List<FollowerProgress> progress = new ArrayList<>(consensus.progress());
         progress.sort(Comparator.comparing(follower -> follower.peer().id()));
@@ -119,7 +119,7 @@ public final class AutopilotHealthMonitor {
                 follower.lastTerm(),
                 follower.lastIndex(),
                 healthy,
-                updateStableSince(follower.raftId(), healthy).toString(),
+                updateStableSince(follower.raftId(), healthy),
                 meta(peer.node()));
     }
 
@@ -128,7 +128,7 @@ public final class AutopilotHealthMonitor {
         if (previous != null && previous.healthy() == healthy) {
             return previous.since();
         }
-        Instant now = previous == null && !healthy ? NEVER : clock.now();
+        Instant now = previous == null && !healthy ? Json.ZERO_TIME : clock.now();
         healthByRaftId.put(raftId, new Health(healthy, now));
         return now;
     }

@@ -1,6 +1,5 @@
 package registry.server.operator;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -175,11 +174,11 @@ public record OperatorEndpoint(
 
     ApiResponse health(State state, Authorizer caller, ServerRequest request) {
         requireAccessOnLeader(caller, AccessLevel.READ);
-        AutopilotHealth health = autopilot.health();
+        AutopilotHealth health = autopilot.evaluate();
         ObjectNode response = Json.mapper().valueToTree(health);
-        for (JsonNode element : response.path("Servers")) {
-            var server = (ObjectNode) element;
-            Instant since = Instant.parse(server.path("StableSince").textValue());
+        for (int i = 0; i < health.servers().size(); i++) {
+            var server = (ObjectNode) response.path("Servers").get(i);
+            Instant since = health.servers().get(i).stableSince();
             server.put("StableSince", since.truncatedTo(ChronoUnit.SECONDS).toString());
             server.set("SerfStatus", server.remove("Status"));
             server.remove("Meta");
@@ -189,7 +188,7 @@ public record OperatorEndpoint(
 
     ApiResponse state(State state, Authorizer caller, ServerRequest request) {
         requireAccessOnLeader(caller, AccessLevel.READ);
-        AutopilotHealth health = autopilot.health();
+        AutopilotHealth health = autopilot.evaluate();
         String leader = "";
         var servers = new TreeMap<String, AutopilotState.Server>();
         var voters = new ArrayList<String>();
@@ -217,7 +216,7 @@ public record OperatorEndpoint(
                 server.lastTerm(),
                 server.lastIndex(),
                 server.healthy(),
-                server.stableSince(),
+                server.stableSince().toString(),
                 server.meta(),
                 /* nodeStatus= */ server.status(),
                 /* status= */ server.leader() ? "leader" : server.voter() ? "voter" : "non-voter",

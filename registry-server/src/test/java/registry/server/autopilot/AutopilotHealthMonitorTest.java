@@ -67,11 +67,11 @@ class AutopilotHealthMonitorTest {
         for (String name : List.of("s1", "s2", "s3")) {
             members.put(name, "10.0.0.1", 8300, MembershipView.State.ALIVE, name);
         }
-        assertThat(autopilot.health().healthy()).isTrue();
-        assertThat(autopilot.health().failureTolerance()).isEqualTo(1);
+        assertThat(autopilot.evaluate().healthy()).isTrue();
+        assertThat(autopilot.evaluate().failureTolerance()).isEqualTo(1);
         consensus.unresponsive.add("s2");
-        assertThat(autopilot.health().healthy()).isFalse();
-        assertThat(autopilot.health().failureTolerance()).isZero();
+        assertThat(autopilot.evaluate().healthy()).isFalse();
+        assertThat(autopilot.evaluate().failureTolerance()).isZero();
     }
 
     @ParameterizedTest
@@ -83,10 +83,10 @@ class AutopilotHealthMonitorTest {
             members.put(name, "10.0.0.1", 8300, MembershipView.State.ALIVE, name, metadata);
         }
 
-        assertThat(autopilot.health().servers())
+        assertThat(autopilot.evaluate().servers())
                 .filteredOn(server -> !server.healthy())
                 .extracting(AutopilotHealth.ServerHealth::name)
                 .containsExactly(stalled);
-        assertThat(autopilot.health().failureTolerance()).isZero();
+        assertThat(autopilot.evaluate().failureTolerance()).isZero();
     }
 }

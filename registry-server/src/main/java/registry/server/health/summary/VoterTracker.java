@@ -61,7 +61,7 @@ final class VoterTracker {
         lastMissingVoters.updateAndGet(this::findMissingVoters);
         Map<String, Long> current = new HashMap<>();
         if (consensus.isReadyLeader()) {
-            for (ServerHealth server : autopilot.health().servers()) {
+            for (ServerHealth server : autopilot.evaluate().servers()) {
                 if (!server.healthy()) {
                     current.put(server.id(), unhealthySince.getOrDefault(server.id(), clock.nanos()));
                 }
@@ -85,8 +85,8 @@ final class VoterTracker {
                 (int) consensus.peers().stream().filter(Consensus.Peer::voter).count();
         if (isLeader) {
             long now = clock.nanos();
-            for (ServerHealth server : autopilot.health().servers()) {
-                Instant since = Instant.parse(server.stableSince());
+            for (ServerHealth server : autopilot.evaluate().servers()) {
+                Instant since = server.stableSince();
                 String name = displayName(server.name(), server.address(), server.id());
                 Absent failure = missingVoters.get(name);
                 long unhealthyNanos = now - unhealthySince.getOrDefault(server.id(), now);
