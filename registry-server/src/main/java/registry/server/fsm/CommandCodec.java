@@ -42,13 +42,18 @@ final class CommandCodec {
     private static final byte VERSION = 1;
     private static final byte DEDUP_CODE = 20;
     private static final byte GUARD_CODE = 21;
-    private static final int HEADER_BYTES = 18;
+
+    private static final int VERSION_OFFSET = 0;
+    private static final int CODE_OFFSET = VERSION_OFFSET + Byte.BYTES;
+    private static final int TIME_OFFSET = CODE_OFFSET + Byte.BYTES;
+    private static final int WALL_CLOCK_OFFSET = TIME_OFFSET + Long.BYTES;
+    private static final int HEADER_BYTES = WALL_CLOCK_OFFSET + Long.BYTES;
 
     /**
      * The size of the fields that a {@link DedupOp} adds after the header, excluding the client ID itself but including
      * its length byte.
      */
-    private static final int ENVELOPE_BYTES = 22;
+    private static final int ENVELOPE_BYTES = Byte.BYTES + 2 * Long.BYTES + Integer.BYTES + Byte.BYTES;
 
     private static final Map<Integer, CommandType<?>> BY_CODE = new HashMap<>();
     private static final Map<Class<?>, CommandType<?>> BY_CLASS = new HashMap<>();
@@ -110,10 +115,10 @@ final class CommandCodec {
         if (command.length < HEADER_BYTES) {
             return Optional.of("truncated after " + command.length + " bytes");
         }
-        if (command[0] != VERSION) {
-            return Optional.of("unsupported format version " + command[0] + ", expected " + VERSION);
+        if (command[VERSION_OFFSET] != VERSION) {
+            return Optional.of("unsupported format version " + command[VERSION_OFFSET] + ", expected " + VERSION);
         }
-        int code = command[1];
+        int code = command[CODE_OFFSET];
         if (code == GUARD_CODE) {
             return unreadable(guardedCommand(command));
         }
@@ -140,11 +145,11 @@ final class CommandCodec {
     }
 
     static long time(byte[] command) {
-        return ByteBuffer.wrap(command).getLong(2);
+        return ByteBuffer.wrap(command).getLong(TIME_OFFSET);
     }
 
     static Instant wallClock(byte[] command) {
-        return Instant.ofEpochMilli(ByteBuffer.wrap(command).getLong(10));
+        return Instant.ofEpochMilli(ByteBuffer.wrap(command).getLong(WALL_CLOCK_OFFSET));
     }
 
     /**
@@ -155,13 +160,13 @@ final class CommandCodec {
      */
     static Op<?> op(byte[] command) {
         var in = ByteBuffer.wrap(command, HEADER_BYTES, command.length - HEADER_BYTES);
-        if (command[1] == GUARD_CODE) {
+        if (command[CODE_OFFSET] == GUARD_CODE) {
             int length = in.getInt();
             Lookup[] lookups = StrictJson.read(command, in.position(), length, Lookup[].class);
             return new GuardedOp(List.of(lookups), op(guardedCommand(command)));
         }
-        if (command[1] != DEDUP_CODE) {
-            return readJson(in, typeOf(command[1]));
+        if (command[CODE_OFFSET] != DEDUP_CODE) {
+            return readJson(in, typeOf(command[CODE_OFFSET]));
         }
         var id = new RequestId(ByteArrays.readString(in), in.getLong(), in.getLong());
         int part = in.getInt();
