@@ -19,8 +19,8 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
     /** The approximate heap size of a stored result, excluding its value. */
     static final int OVERHEAD_BYTES = 64;
 
-    private static final StoredResult TRUE = new StoredResult(Outcome.APPLIED, "Boolean", "true");
-    private static final StoredResult FALSE = new StoredResult(Outcome.APPLIED, "Boolean", "false");
+    private static final StoredResult TRUE = new StoredResult(Outcome.APPLIED, ResultType.BOOLEAN.name(), "true");
+    private static final StoredResult FALSE = new StoredResult(Outcome.APPLIED, ResultType.BOOLEAN.name(), "false");
 
     enum Outcome {
         APPLIED,
@@ -53,12 +53,12 @@ record StoredResult(Outcome outcome, String type, @Nullable String value) {
      * whether the write succeeded.
      */
     StoredResult outcomeOnly() {
-        return type.equals("Boolean") ? this : new StoredResult(outcome, type, null);
+        return type.equals(ResultType.BOOLEAN.name()) ? this : new StoredResult(outcome, type, null);
     }
 
     /** Returns the approximate heap size of this result in bytes. */
     int bytes() {
-        return OVERHEAD_BYTES + (value == null || type.equals("Boolean") ? 0 : 2 * value.length());
+        return OVERHEAD_BYTES + (value == null || type.equals(ResultType.BOOLEAN.name()) ? 0 : 2 * value.length());
     }
 
     /**
