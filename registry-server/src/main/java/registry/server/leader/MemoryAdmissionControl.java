@@ -63,10 +63,19 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
         FULL;
 
         static Level of(Usage heap) {
-            if (heap.usedBytes() > heap.maxBytes() / 4 * 3) {
+            if (heap.usedBytes() > FULL.thresholdBytes(heap.maxBytes())) {
                 return FULL;
             }
-            return heap.usedBytes() > heap.maxBytes() / 8 * 5 ? LOW : NORMAL;
+            return heap.usedBytes() > LOW.thresholdBytes(heap.maxBytes()) ? LOW : NORMAL;
+        }
+
+        /** Returns the usage above which a heap has this level. */
+        long thresholdBytes(long maxBytes) {
+            return switch (this) {
+                case NORMAL -> 0;
+                case LOW -> maxBytes / 8 * 5;
+                case FULL -> maxBytes / 4 * 3;
+            };
         }
     }
 
@@ -173,8 +182,8 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
 
     /** Returns a lower bound of the local live data that is exact enough for {@link Level#of}. */
     private long measureLocalHeap() {
-        long low = localHeap.max() / 8 * 5;
-        long full = localHeap.max() / 4 * 3;
+        long low = Level.LOW.thresholdBytes(localHeap.max());
+        long full = Level.FULL.thresholdBytes(localHeap.max());
         if (!localHeap.checkExceeds(low)) {
             return 0;
         }
