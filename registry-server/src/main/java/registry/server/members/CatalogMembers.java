@@ -44,7 +44,7 @@ import registry.server.state.StateView;
  *
  * <p>Rules 1 and 4 report a live member as left or failed only after {@link #CONFIRMATION_DELAY}, so that the real
  * member can refute a forged record. Under rule 1, a client agent has {@link FailureTimeouts#otherClusterTimeout}
- * instead. Only leader tasks call {@link #all}.
+ * instead. Only leader tasks call {@link #refresh}.
  */
 public final class CatalogMembers {
     public static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(3);
@@ -89,7 +89,8 @@ public final class CatalogMembers {
         return conflictSince.isEmpty() || delay.compareTo(RECHECK_INTERVAL) < 0 ? delay : RECHECK_INTERVAL;
     }
 
-    List<Peer> all() {
+    /** Returns the members to reconcile. Also updates the conflicts, and logs the members that it leaves out. */
+    List<Peer> refresh() {
         // Read the catalog last, so that it contains every node that was registered before one of
         // these members appeared.
         List<Peer> members = gossip.all();
@@ -113,7 +114,7 @@ public final class CatalogMembers {
                     view.add(member.state() == State.LEFT ? withState(member, departed) : member);
                 }
             } else if (node != null && contradictsProtectedNode(catalog, node, member)) {
-                Peer reported = after(CONFIRMATION_DELAY, member, State.FAILED, conflicts);
+                Peer reported = trackConflict(CONFIRMATION_DELAY, member, State.FAILED, conflicts);
                 view.add(reported);
                 if (reported.state() == State.FAILED) {
                     warn(
@@ -129,7 +130,7 @@ public final class CatalogMembers {
                     Duration delay = member.server() || isNewInstallation(catalog, node, member)
                             ? CONFIRMATION_DELAY
                             : timeouts.otherClusterTimeout();
-                    view.add(after(delay, member, departed, conflicts));
+                    view.add(trackConflict(delay, member, departed, conflicts));
                 }
             } else if (idHolder != null) {
                 // The holder's failure in the catalog does not wake the reconciler, so request another run.
@@ -172,7 +173,7 @@ public final class CatalogMembers {
                 && CatalogTable.hasSerfHealth(catalog, node.node())
                 && !CatalogTable.hasFailed(catalog, node.node())
                 && !name.equalsIgnoreCase(leader)
-                && catalog.index(IndexKeys.awaited(node.node())) == 0;
+                && !awaitsAgent(catalog, node.node());
         return isListed || mayRunElsewhere ? node : null;
     }
 
@@ -232,8 +233,13 @@ public final class CatalogMembers {
     static boolean isNewInstallation(StateView catalog, Node node, String id, String tokenDigest) {
         String bound = AclTables.boundTo(catalog, node.node());
         return hasAgent(catalog, node)
-                && catalog.index(IndexKeys.awaited(node.node())) == 0
+                && !awaitsAgent(catalog, node.node())
                 && (hasOtherId(node, id) || (bound != null && !tokenDigest.isEmpty() && !bound.equals(tokenDigest)));
+    }
+
+    /** Returns whether a node was imported from Consul and its agent has not registered yet. */
+    static boolean awaitsAgent(StateView catalog, String node) {
+        return catalog.index(IndexKeys.awaited(node)) != 0;
     }
 
     static boolean hasOtherId(Node node, String id) {
@@ -249,7 +255,7 @@ public final class CatalogMembers {
      * reconciler should see. The copy has the state {@code confirmed} once the conflict has lasted for {@code delay}.
      * Until then it has the state {@code STARTING}, which the reconciler ignores.
      */
-    private Peer after(Duration delay, Peer member, State confirmed, Map<String, Long> conflicts) {
+    private Peer trackConflict(Duration delay, Peer member, State confirmed, Map<String, Long> conflicts) {
         long now = clock.nanos();
         long since = conflictSince.getOrDefault(member.name(), now);
         conflicts.put(member.name(), since);

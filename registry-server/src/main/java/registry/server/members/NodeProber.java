@@ -16,9 +16,9 @@ import registry.server.state.Keys;
 /**
  * Probes nodes in the background when the leader cannot rely on gossip for their status.
  *
- * <p>The caller works in rounds. In each round, it requests the status of every node that it needs and then calls
- * {@link #endRound}. Each of those nodes is probed about once per second. Probing of a node stops after a round in
- * which its status was not requested. This class is not thread-safe.
+ * <p>The caller works in rounds. In each round, it {@linkplain #poll polls} every node whose status it needs and then
+ * calls {@link #endRound}. Each of those nodes is probed about once per second. Probing of a node stops after a round
+ * in which it was not polled. This class is not thread-safe.
  */
 final class NodeProber {
     private static final Duration PROBE_INTERVAL = Duration.ofSeconds(1);
@@ -32,24 +32,36 @@ final class NodeProber {
     private Map<String, Target> thisRound = new HashMap<>();
 
     /** The probe state of one node. Each timestamp is the value of {@link Clock#nanos} at the start of a probe. */
-    private static final class Target {
-        @Nullable
-        CompletableFuture<ProbeResult> running;
+    final class Target {
+        private @Nullable CompletableFuture<ProbeResult> running;
 
-        long lastStart;
+        private long lastStart;
 
         /** The result of the last completed probe, or null if none has completed. */
-        @Nullable
-        ProbeResult lastResult;
+        private @Nullable ProbeResult lastResult;
 
-        long firstFailure;
-        long lastFailure;
+        private long firstFailure;
+        private long lastFailure;
 
         /** Whether any probe since {@code firstFailure} has found the agent in another cluster. */
-        boolean wasInOtherCluster;
+        private boolean wasInOtherCluster;
 
+        /** Returns whether the last completed probe failed. */
         boolean isFailing() {
             return lastResult != null && lastResult != ProbeResult.RUNNING;
+        }
+
+        /**
+         * Returns whether the probes have been failing continuously for at least the failure timeout. If the host is up
+         * and only the agent is down, a longer timeout gives the agent time to restart.
+         */
+        boolean hasTimedOut() {
+            Duration timeout =
+                    lastResult == ProbeResult.AGENT_DOWN ? timeouts.restartTimeout() : timeouts.directProbeTimeout();
+            if (wasInOtherCluster) {
+                timeout = timeouts.otherClusterTimeout();
+            }
+            return isFailing() && lastFailure - firstFailure >= timeout.toNanos();
         }
     }
 
@@ -59,27 +71,8 @@ final class NodeProber {
         this.clock = clock;
     }
 
-    /** Returns whether the last completed probe of the node failed. Also starts the next probe if it is due. */
-    boolean isFailing(Node node) {
-        return poll(node).isFailing();
-    }
-
     /**
-     * Returns whether the node's probes have been failing continuously for at least the failure timeout. If the host is
-     * up and only the agent is down, a longer timeout gives the agent time to restart.
-     */
-    boolean hasTimedOut(Node node) {
-        Target target = poll(node);
-        Duration timeout =
-                target.lastResult == ProbeResult.AGENT_DOWN ? timeouts.restartTimeout() : timeouts.directProbeTimeout();
-        if (target.wasInOtherCluster) {
-            timeout = timeouts.otherClusterTimeout();
-        }
-        return target.isFailing() && target.lastFailure - target.firstFailure >= timeout.toNanos();
-    }
-
-    /**
-     * Stops probing the nodes whose status was not requested in this round.
+     * Stops probing the nodes that were not polled in this round.
      *
      * @return whether any node is still being probed
      */
@@ -96,7 +89,7 @@ final class NodeProber {
     }
 
     /** Records the result of a completed probe, and starts the next one if it is due. */
-    private Target poll(Node node) {
+    Target poll(Node node) {
         Target target = thisRound.computeIfAbsent(
                 Keys.fold(node.node()), name -> previousRound.getOrDefault(name, new Target()));
         if (target.running != null && target.running.isDone()) {

@@ -28,7 +28,6 @@ import registry.common.task.Clock;
 import registry.server.acl.AclTables;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.catalog.CatalogTable;
-import registry.server.catalog.IndexKeys;
 import registry.server.catalog.Instance;
 import registry.server.catalog.SerfHealth;
 import registry.server.state.Keys;
@@ -160,7 +159,7 @@ public final class SerfHealthReconciler {
         if (term != lastTerm) {
             startTerm(term, now);
         }
-        List<Peer> all = members.all();
+        List<Peer> all = members.refresh();
         updateUnconfirmed(all, now);
 
         Set<String> known = reconcileMembers(all);
@@ -256,7 +255,8 @@ public final class SerfHealthReconciler {
     }
 
     private boolean isConfirmedGone(Node node) {
-        return !unconfirmed.contains(Keys.fold(node.node())) || prober.isFailing(node);
+        return !unconfirmed.contains(Keys.fold(node.node()))
+                || prober.poll(node).isFailing();
     }
 
     private void reconcileAlive(Peer member, List<CatalogRegistration> batch) {
@@ -281,7 +281,7 @@ public final class SerfHealthReconciler {
             deregisterFormerServer(state, member.name());
         }
         if (sameNode
-                && state.index(IndexKeys.awaited(member.name())) == 0
+                && !CatalogMembers.awaitsAgent(state, member.name())
                 && (service == null || hasConsulService(state, member.name(), service))
                 && HealthCheck.PASSING.equals(serfHealth(state, member.name()))) {
             return;
@@ -336,7 +336,8 @@ public final class SerfHealthReconciler {
         if (HealthCheck.CRITICAL.equals(serfHealth(state, node.node()))) {
             return true;
         }
-        return node.address().equals(member.address()) ? prober.isFailing(node) : prober.hasTimedOut(node);
+        NodeProber.Target probes = prober.poll(node);
+        return node.address().equals(member.address()) ? probes.isFailing() : probes.hasTimedOut();
     }
 
     /**
@@ -400,7 +401,7 @@ public final class SerfHealthReconciler {
         for (String node : unknown) {
             long since = unknownSince.computeIfAbsent(node, first -> now);
             Duration unknownFor = Duration.ofNanos(now - since);
-            boolean imported = state.index(IndexKeys.awaited(node)) != 0;
+            boolean imported = CatalogMembers.awaitsAgent(state, node);
             if (unknownFor.compareTo(imported ? IMPORTED_NODE_TIMEOUT : reapTimeout(node)) >= 0) {
                 String reason = imported ? "import-timeout" : "reaped";
                 runLoggingRejection(node, () -> deregister(node, reason));
@@ -433,7 +434,7 @@ public final class SerfHealthReconciler {
      */
     private void probeUnknown(String name, boolean isNew, List<CatalogRegistration> batch) {
         Node node = nodeUnlessCritical(name);
-        if (node != null && !(isNew && node.id().isEmpty()) && prober.hasTimedOut(node)) {
+        if (node != null && !(isNew && node.id().isEmpty()) && prober.poll(node).hasTimedOut()) {
             markCritical(node, batch);
         }
     }
