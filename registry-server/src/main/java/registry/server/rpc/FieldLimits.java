@@ -125,15 +125,15 @@ public final class FieldLimits {
         return switch (record) {
             case CatalogDeregistration _ -> true;
             case KvWrite write -> write.verb().isDelete();
-            case Txn.Kv kv -> isLookup(kv.verb());
-            case Txn.NodeOp node -> isLookup(node.verb());
-            case Txn.ServiceOp service -> isLookup(service.verb());
-            case Txn.CheckOp check -> isLookup(check.verb());
+            case Txn.Kv kv -> onlyReadsOrDeletes(kv.verb());
+            case Txn.NodeOp node -> onlyReadsOrDeletes(node.verb());
+            case Txn.ServiceOp service -> onlyReadsOrDeletes(service.verb());
+            case Txn.CheckOp check -> onlyReadsOrDeletes(check.verb());
             default -> false;
         };
     }
 
-    private static boolean isLookup(String verb) {
+    private static boolean onlyReadsOrDeletes(String verb) {
         return verb.startsWith("get") || verb.startsWith("check") || verb.startsWith("delete");
     }
 

@@ -53,6 +53,9 @@ public final class RpcServer implements PeerConnection.Handler {
     /** The memory of a call without its request: its thread, its plan and its watches. */
     private static final int CALL_BYTES = 6 << 10;
 
+    /** The part of {@link #CALL_BYTES} that a call uses while it waits for its quota. */
+    private static final int QUEUED_CALL_BYTES = CALL_BYTES / 2;
+
     /**
      * The size of a connection's queue at which further reads and large writes are rejected. A flood of the sending
      * agent thus costs it neither the connection nor its check results.
@@ -327,7 +330,8 @@ public final class RpcServer implements PeerConnection.Handler {
                 start(permit);
             } else if (isSmallWrite || connection.activeBytes() <= MAX_QUEUED_BYTES) {
                 fastPathResponse = null; // A queued call has no memory reserved for it.
-                request.release(CALL_BYTES / 2 + serverRequest.heapBytes());
+                long queuedBytes = QUEUED_CALL_BYTES + serverRequest.heapBytes();
+                request.release(queuedBytes);
                 THREADS.execute(() -> awaitMemory(quota, bytes));
             } else {
                 rejectAsOverloaded();
