@@ -12,6 +12,10 @@ import registry.server.state.Deterministic;
 @Deterministic
 public record RestoreChunk(String restore, int part, byte[] bytes, long time) {
     String key() {
-        return "%s/%08d".formatted(restore, part);
+        return keyPrefix(restore) + "%08d".formatted(part);
+    }
+
+    static String keyPrefix(String restore) {
+        return restore + "/";
     }
 }

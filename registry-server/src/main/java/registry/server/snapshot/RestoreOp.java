@@ -47,7 +47,7 @@ public sealed interface RestoreOp extends Op<Boolean> {
     record Commit(String restore, int parts) implements RestoreOp {
         @Override
         public int featureLevelIn(StateView state) {
-            if (state.table(RestoreTable.PARTS).below(restore + "/").size() != parts) {
+            if (RestoreTable.chunks(state, restore).size() != parts) {
                 // The staged chunks do not form a complete archive, so this command cannot restore
                 // anything and needs only the base level. The state machine will reject the
                 // command or return the result of an earlier attempt.
@@ -63,7 +63,7 @@ public sealed interface RestoreOp extends Op<Boolean> {
 
         @Override
         public Boolean apply(Tx tx) {
-            int staged = tx.table(RestoreTable.PARTS).below(restore + "/").size();
+            int staged = RestoreTable.chunks(tx, restore).size();
             if (staged != parts) {
                 throw ApiException.rejected(
                         "failed to restore snapshot: only %d of %d parts are available because "

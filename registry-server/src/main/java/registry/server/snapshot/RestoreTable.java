@@ -58,8 +58,12 @@ public final class RestoreTable {
         return parts.isEmpty() ? null : parts.get(parts.lastKey());
     }
 
+    static List<RestoreChunk> chunks(StateView state, String restore) {
+        return state.table(PARTS).below(RestoreChunk.keyPrefix(restore));
+    }
+
     static InputStream archive(StateView state, String restore) {
-        return new SequenceInputStream(Collections.enumeration(state.table(PARTS).below(restore + "/").stream()
+        return new SequenceInputStream(Collections.enumeration(chunks(state, restore).stream()
                 .map(part -> new ByteArrayInputStream(part.bytes()))
                 .toList()));
     }
@@ -111,7 +115,7 @@ public final class RestoreTable {
     }
 
     static boolean drop(Tx tx, String restore) {
-        List<RestoreChunk> parts = tx.table(PARTS).below(restore + "/");
+        List<RestoreChunk> parts = chunks(tx, restore);
         parts.forEach(part -> tx.delete(PARTS, part.key()));
         return !parts.isEmpty();
     }
