@@ -34,6 +34,7 @@ import registry.api.json.Json;
 public final class StateCodec {
     private static final int MAGIC = 0x52475354; // "RGST" in ASCII.
 
+    private static final int BASE_INDEX_TIME_BYTES = 3 * Long.BYTES;
     private static final int MAX_ROW_BYTES = 64 << 20;
 
     private final List<TableDef<?>> tables;
@@ -215,7 +216,7 @@ public final class StateCodec {
 
     /** Reads the rest of a state, after its feature level. */
     private static List<Size> scanTables(DataInputStream in, RowReader rowReader) throws IOException {
-        in.readNBytes(3 * Long.BYTES);
+        in.readNBytes(BASE_INDEX_TIME_BYTES);
         var sizes = new ArrayList<Size>();
         for (int remaining = in.readInt(); remaining > 0; remaining--) {
             String name = in.readUTF();

@@ -252,7 +252,7 @@ public final class Tx implements StateView {
         SortedMap<String, Long> newIndexes = new TreeMap<>();
         read.indexes().keySet().forEach(scope -> newIndexes.put(scope, index));
         indexes.keySet().stream()
-                .filter(scope -> scope.indexOf('/') < 0)
+                .filter(scope -> !isScopeOfOneObject(scope))
                 .forEach(scope -> newIndexes.put(scope, index));
         for (TableDef<?> def : restorable) {
             tables = tables.plus(def, restoreTable(read, def, offset));
@@ -260,6 +260,11 @@ public final class Tx implements StateView {
         }
         indexes = TreePMap.fromSortedMap(newIndexes);
         replaced = true;
+    }
+
+    /** Returns whether a scope belongs to a named object, as {@code service/web} does, and not to a whole table. */
+    private static boolean isScopeOfOneObject(String scope) {
+        return scope.indexOf('/') >= 0;
     }
 
     private <R> Table<R> restoreTable(State from, TableDef<R> def, TableDef.RestoreOffset offset) {
