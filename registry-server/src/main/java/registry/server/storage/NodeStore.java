@@ -71,6 +71,8 @@ public class NodeStore implements AutoCloseable {
     /** The disk is considered stalled if a single write has been running for longer than this. */
     private static final long STALL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
+    private static final int DATABASE_FAILURE_EXIT_CODE = 3;
+
     private static final long CACHE_BYTES = 4 << 20;
     private static final long LOG_MEMTABLE_BYTES = 4 << 20;
     private static final long SMALL_MEMTABLE_BYTES = 1 << 20;
@@ -447,8 +449,8 @@ public class NodeStore implements AutoCloseable {
     }
 
     /**
-     * Reports a database failure and halts the process with exit code 3. After a failure, only the state that a restart
-     * recovers from disk can be trusted.
+     * Reports a database failure and halts the process. After a failure, only the state that a restart recovers from
+     * disk can be trusted.
      *
      * @param operation the failed operation as a past participle: {@code "read"} or {@code "written"}
      */
@@ -456,7 +458,7 @@ public class NodeStore implements AutoCloseable {
         System.err.println(("==> the database in \"%s\" cannot be %s: %s; stopping immediately. "
                         + "Check the disk and its free space, then restart the agent")
                 .formatted(directory.database(), operation, e.getMessage()));
-        stop(3);
+        stop(DATABASE_FAILURE_EXIT_CODE);
         return new IllegalStateException(e);
     }
 
