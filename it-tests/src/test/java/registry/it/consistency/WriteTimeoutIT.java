@@ -29,7 +29,8 @@ final class WriteTimeoutIT {
 
     @Test
     void writeTimesOutWhenDiskStallsDuringVoterChange() throws Exception {
-        try (Cluster cluster = Cluster.of(1).later(2).disks(128).start()) {
+        try (Cluster cluster =
+                Cluster.of(1).later(2).with("log_level", "debug").disks(128).start()) {
             Assumptions.assumeTrue(cluster.hasNetwork());
             Node leader = cluster.node("s1");
             RegistryClient client = leader.client();
@@ -82,15 +83,12 @@ final class WriteTimeoutIT {
         }
     }
 
-    /**
-     * Returns whether the leader's thread dump shows a membership change in progress. The log cannot be used, because a
-     * change is logged only when it is complete.
-     */
     private static boolean isChangingMembers(Node leader) throws Exception {
-        String jcmd = System.getProperty("java.home") + "/bin/jcmd";
-        Process dump = new ProcessBuilder(jcmd, Long.toString(leader.agent().pid()), "Thread.print")
-                .redirectErrorStream(true)
-                .start();
-        return new String(dump.getInputStream().readAllBytes(), UTF_8).contains("RaftMembers.change");
+        String log = leader.agent().log();
+        return countLines(log, "changing Raft configuration") > countLines(log, "Raft configuration changed");
+    }
+
+    private static long countLines(String log, String text) {
+        return log.lines().filter(line -> line.contains(text)).count();
     }
 }
