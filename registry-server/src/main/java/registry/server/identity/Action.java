@@ -7,12 +7,14 @@ import registry.server.raft.MemberChange;
 
 /** The next thing that a server must do, as decided by {@link ClusterRules}. */
 sealed interface Action {
-    Action NONE = new Wait("", false);
+    Action NONE = new None();
+
+    record None() implements Action {}
 
     /**
      * The instruction to try again later.
      *
-     * @param reason the text to log, or an empty string
+     * @param reason the text to log
      * @param needsOperator whether the wait may not end without an operator
      */
     record Wait(String reason, boolean needsOperator) implements Action {}

@@ -202,7 +202,7 @@ public final class ClusterConsensus implements Consensus {
     }
 
     @Override
-    public void removeVoter(String raftId) {
+    public void removePeer(String raftId) {
         voters.remove(requireLeader(), raftId);
     }
 

@@ -219,8 +219,12 @@ final class ClusterDriver implements AutoCloseable {
         try {
             ClusterView current = observe(hasPermit);
             publish(current);
+            maintainRaft(current);
             Action action = ClusterRules.next(current, () -> UUID.randomUUID().toString());
             switch (action) {
+                case Action.None _ -> {
+                    return false;
+                }
                 case Action.Wait wait -> {
                     logWait(wait);
                     return false;
@@ -233,7 +237,7 @@ final class ClusterDriver implements AutoCloseable {
                     confirmCluster();
                     if (storage.initialVoters().size() == 1) {
                         // Only a disk image from before this change still has the vote.
-                        storage.bind(storage.clusterId(), List.of());
+                        storage.forgetBootstrapVote();
                     }
                     voters.startChanges(Objects.requireNonNull(raft), change.changes());
                     hasPermit = false;
@@ -318,14 +322,14 @@ final class ClusterDriver implements AutoCloseable {
         return new ClusterView.RaftState(
                 new ServerStatus.Raft(
                         leader.orElse(""),
-                        VoterManager.ids(node, true).stream().sorted().toList(),
+                        node.members().voters().stream().sorted().toList(),
                         node.members().unreachableVoters().stream().sorted().toList(),
                         storage.lastIndex()),
-                VoterManager.ids(node, false),
+                node.members().learners(),
                 isLeader ? voters.observe(node, notes.notes().servers(), canChange, now) : null);
     }
 
-    /** Makes a view visible to requests, to JRaft and, through the status and gossip, to others. */
+    /** Makes a view visible to requests and, through the status and gossip, to others. */
     private void publish(ClusterView current) {
         view = current;
         SortedMap<String, String> metadata = new TreeMap<>();
@@ -340,6 +344,10 @@ final class ClusterDriver implements AutoCloseable {
             publisher.accept(metadata);
             published = metadata;
         }
+    }
+
+    /** Runs JRaft's periodic work, and updates the connections, the notes and the heaps for the current peers. */
+    private void maintainRaft(ClusterView current) {
         JraftNode node = raft;
         ClusterView.RaftState state = current.raft();
         if (node != null && state != null) {
@@ -370,7 +378,7 @@ final class ClusterDriver implements AutoCloseable {
     }
 
     private void logWait(Action.Wait wait) {
-        if (wait.reason().isEmpty() || !logLimiter.allows(wait.reason())) {
+        if (!logLimiter.allows(wait.reason())) {
             return;
         }
         if (wait.needsOperator()) {

@@ -18,7 +18,6 @@ import registry.common.os.DiskIo;
 import registry.common.task.Clock;
 import registry.server.autopilot.VoterChangePlanner;
 import registry.server.raft.Consensus;
-import registry.server.raft.Consensus.Peer;
 import registry.server.raft.JraftNode;
 import registry.server.raft.MemberChange;
 import registry.server.raft.RaftMembers;
@@ -108,7 +107,7 @@ final class VoterManager {
                 alive,
                 members.leaving(),
                 sinceLastContact,
-                timers.measureReadiness(ids(node, false), members.readyLearners(), sinceLastContact, now),
+                timers.measureReadiness(members.learners(), members.readyLearners(), sinceLastContact, now),
                 levels,
                 alive.stream()
                         .filter(voter -> members.hasAcknowledged(voter, index))
@@ -146,10 +145,10 @@ final class VoterManager {
                 lastContact);
     }
 
-    /** Implements {@link Consensus#removeVoter}. */
+    /** Implements {@link Consensus#removePeer}. */
     void remove(JraftNode node, String raftId) {
         withoutNewMembers(() -> {
-            Set<String> voters = ids(node, true);
+            Set<String> voters = node.members().voters();
             Set<String> alive = node.members().aliveVoters();
             boolean isVoter = voters.contains(raftId);
             if (isVoter && !VoterChangePlanner.hasQuorumWithout(raftId, voters, alive)) {
@@ -163,13 +162,6 @@ final class VoterManager {
             }
             apply(node, isVoter ? new MemberChange.RemoveVoter(raftId) : new MemberChange.RemoveLearner(raftId));
         });
-    }
-
-    static Set<String> ids(JraftNode node, boolean voters) {
-        return node.members().peers().stream()
-                .filter(peer -> peer.voter() == voters)
-                .map(Peer::id)
-                .collect(Collectors.toSet());
     }
 
     /** Implements {@link Consensus#transferLeadership}. */
@@ -190,7 +182,7 @@ final class VoterManager {
     }
 
     private String findVoter(JraftNode node, String id) {
-        Set<String> voters = ids(node, true);
+        Set<String> voters = node.members().voters();
         return voters.contains(id)
                 ? id
                 : latest.get().notes().servers().reversed().stream()
@@ -208,7 +200,7 @@ final class VoterManager {
     }
 
     void relinquishLeadership(JraftNode node) {
-        if (ids(node, true).size() < 2) {
+        if (node.members().voters().size() < 2) {
             return;
         }
         await(() -> {
@@ -246,7 +238,7 @@ final class VoterManager {
     void awaitRemoval(JraftNode node) {
         node.members().announceLeave();
         await(() -> {
-            Set<String> voters = ids(node, true);
+            Set<String> voters = node.members().voters();
             return !voters.contains(latest.get().self().raftId()) || voters.size() == 1;
         });
     }

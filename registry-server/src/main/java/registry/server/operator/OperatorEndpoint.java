@@ -118,7 +118,7 @@ public record OperatorEndpoint(
                 .filter(follower -> !follower.responsive())
                 .findFirst()
                 .orElse(matches.getFirst());
-        consensus.removeVoter(peer.raftId());
+        consensus.removePeer(peer.raftId());
         return ApiResponse.empty(200);
     }
 

@@ -98,7 +98,7 @@ public interface Consensus extends ReplicatedLog, AutoCloseable {
      * @throws registry.api.ApiException if this server is not the leader, the remaining responsive voters would not
      *     form a quorum, or the change fails
      */
-    void removeVoter(String raftId);
+    void removePeer(String raftId);
 
     /**
      * Transfers leadership and blocks until another server is the leader. Waits for a pending membership change first.

@@ -173,33 +173,33 @@ public final class JraftNode implements AutoCloseable {
         }
     }
 
-    /** Records a leadership transfer, and returns whether a request may be sent or handled. */
+    /**
+     * Returns whether a request may be sent or handled. Also records a leadership transfer, and stops the server if the
+     * logs have diverged.
+     */
     private boolean filterRequest(
             Message request, BooleanSupplier mayVote, BiConsumer<String, Throwable> onFatalError) {
         if (request instanceof TimeoutNowRequest transfer) {
             transferTerm = transfer.getTerm() + 1;
         }
-        return (request instanceof RequestVoteRequest || request instanceof TimeoutNowRequest)
-                ? mayVote.getAsBoolean() && !leadsAlone()
-                : haltOnConflict(request, onFatalError);
-    }
-
-    /**
-     * Stops the server if a leader's request conflicts with an applied command. JRaft would only log the conflict, and
-     * the server would continue with a state that differs from the leader's.
-     *
-     * @return whether the request is free of conflicts
-     */
-    private boolean haltOnConflict(Message request, BiConsumer<String, Throwable> onFatalError) {
-        // Read the term last, so that it is at least the term in which the entry was committed.
-        AppliedEntry applied = fsm.lastApplied();
-        // Test the sender first, so that this server's own requests do not take the node lock.
-        Optional<String> conflict = isFromCurrentRival(request) && leadsAlone()
-                ? Optional.of("this server is the only voter, but its cluster has another leader")
-                : applied.conflictWith(request, storage.hardState().getTerm());
+        if (request instanceof RequestVoteRequest || request instanceof TimeoutNowRequest) {
+            return mayVote.getAsBoolean() && !leadsAlone();
+        }
+        // JRaft would only log a conflict, and the server would continue with a state that differs from the leader's.
+        Optional<String> conflict = findConflict(request);
         conflict.ifPresent(
                 text -> onFatalError.accept("Raft logs have diverged", new IOException(storage.markDiverged(text))));
         return conflict.isEmpty();
+    }
+
+    /** Returns how a leader's request conflicts with an applied command, if it does. */
+    private Optional<String> findConflict(Message request) {
+        // Read the term last, so that it is at least the term in which the entry was committed.
+        AppliedEntry applied = fsm.lastApplied();
+        // Test the sender first, so that this server's own requests do not take the node lock.
+        return isFromCurrentRival(request) && leadsAlone()
+                ? Optional.of("this server is the only voter, but its cluster has another leader")
+                : applied.conflictWith(request, storage.hardState().getTerm());
     }
 
     /**

@@ -178,7 +178,7 @@ final class RaftConnections implements AutoCloseable {
     void connectOnly(Set<String> raftIds) {
         for (String raftId : raftIds) {
             if (!raftId.equals(self)) {
-                peer(raftId);
+                ensureDialer(raftId);
             }
         }
         peers.forEach((raftId, peer) -> {
@@ -189,17 +189,15 @@ final class RaftConnections implements AutoCloseable {
     }
 
     /**
-     * Returns the number of milliseconds since a peer last responded to this leader. The result is meaningful only if
-     * {@link #hasResponded} returns true for that peer.
+     * Returns the number of milliseconds since a peer last responded to this leader. If the peer
+     * {@linkplain #hasResponded has not responded}, the result is the reading of JRaft's monotonic clock, which callers
+     * treat as a long silence.
      */
     long millisSinceLastContact(String raftId) {
         return Math.max(0, Utils.monotonicMs() - lastResponseMillis(raftId));
     }
 
-    /**
-     * Returns whether a peer has responded to this leader. If it has not, the result of {@link #millisSinceLastContact}
-     * is meaningless.
-     */
+    /** Returns whether a peer has responded to this leader. */
     boolean hasResponded(String raftId) {
         return lastResponseMillis(raftId) != 0;
     }
@@ -228,8 +226,12 @@ final class RaftConnections implements AutoCloseable {
         return 0;
     }
 
+    /**
+     * Returns whether the outgoing connection to a peer is open. Starts to dial the peer if this server does not do so
+     * yet.
+     */
     boolean isConnected(String raftId) {
-        return peer(raftId).connection() != null;
+        return ensureDialer(raftId).connection() != null;
     }
 
     /**
@@ -269,7 +271,7 @@ final class RaftConnections implements AutoCloseable {
         return Set.copyOf(leaving);
     }
 
-    private PeerDialer peer(String raftId) {
+    private PeerDialer ensureDialer(String raftId) {
         return peers.computeIfAbsent(
                 raftId, id -> transport.dial(id, outgoing, () -> addresses.apply(id), MAX_RECONNECT_DELAY_MILLIS));
     }
@@ -282,7 +284,7 @@ final class RaftConnections implements AutoCloseable {
      *     contains a compacted entry
      */
     void call(String raftId, Message request, InvokeCallback callback, long timeoutMillis) throws RemotingException {
-        PeerConnection peerConnection = peer(raftId).connection();
+        PeerConnection peerConnection = ensureDialer(raftId).connection();
         if (peerConnection == null) {
             throw new RemotingException("no connection to " + raftId);
         }

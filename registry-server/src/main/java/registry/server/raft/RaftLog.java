@@ -40,7 +40,7 @@ import registry.server.storage.NodeStore;
 final class RaftLog implements LogStorage {
     private static final byte COMMAND = 1;
     private static final byte OTHER = 2;
-    private static final int COMMAND_HEADER_BYTES = 9;
+    private static final int COMMAND_HEADER_BYTES = Byte.BYTES + Long.BYTES;
 
     private static final byte[] FIRST_INDEX = "first_index".getBytes(StandardCharsets.UTF_8);
 
@@ -104,7 +104,7 @@ final class RaftLog implements LogStorage {
 
     /** Deletes all entries, and writes metadata rows in the same batch. JRaft must not be running. */
     void clear(Map<String, String> metaRows) {
-        rewrite(1, batch -> {
+        writeWithFirstIndex(1, batch -> {
             batch.deleteRange(log, key(0), key(Long.MAX_VALUE));
             put(batch, metaRows);
         });
@@ -282,7 +282,7 @@ final class RaftLog implements LogStorage {
         long kept = contiguous && keepFrom > 0 ? Math.min(firstKept, keepFrom) : firstKept;
         if (kept > firstIndex) {
             compactedBefore = kept;
-            rewrite(kept, batch -> batch.deleteRange(log, key(0), key(kept)));
+            writeWithFirstIndex(kept, batch -> batch.deleteRange(log, key(0), key(kept)));
             firstIndex = kept;
             lastIndex = Math.max(lastIndex, kept - 1);
             // RocksDB reclaims the remaining space during compaction.
@@ -293,7 +293,7 @@ final class RaftLog implements LogStorage {
 
     @Override
     public boolean truncateSuffix(long lastKept) {
-        rewrite(firstIndex, batch -> batch.deleteRange(log, key(lastKept + 1), key(Long.MAX_VALUE)));
+        writeWithFirstIndex(firstIndex, batch -> batch.deleteRange(log, key(lastKept + 1), key(Long.MAX_VALUE)));
         lastIndex = lastKept;
         loadLastEntry();
         return true;
@@ -301,13 +301,13 @@ final class RaftLog implements LogStorage {
 
     @Override
     public boolean reset(long nextIndex) {
-        rewrite(nextIndex, batch -> batch.deleteRange(log, key(0), key(Long.MAX_VALUE)));
+        writeWithFirstIndex(nextIndex, batch -> batch.deleteRange(log, key(0), key(Long.MAX_VALUE)));
         firstIndex = nextIndex;
         lastIndex = nextIndex - 1;
         return true;
     }
 
-    private void rewrite(long newFirstIndex, NodeStore.Change change) {
+    private void writeWithFirstIndex(long newFirstIndex, NodeStore.Change change) {
         store.write(
                 batch -> {
                     change.addTo(batch);

@@ -61,6 +61,16 @@ public record RaftMembers(
         return peers;
     }
 
+    /** Returns the Raft IDs of the voters. */
+    public Set<String> voters() {
+        return peers().stream().filter(Peer::voter).map(Peer::id).collect(Collectors.toSet());
+    }
+
+    /** Returns the Raft IDs of the learners. */
+    public Set<String> learners() {
+        return peers().stream().filter(peer -> !peer.voter()).map(Peer::id).collect(Collectors.toSet());
+    }
+
     /**
      * Returns the replication progress of all peers, or an empty list if this server is not the leader.
      *
@@ -226,6 +236,8 @@ public record RaftMembers(
      * timeout without a quorum, which is too soon. The check is therefore skipped while a quorum is late to respond. It
      * resumes when a quorum responds, or after the limit of {@link #hasQuorumContact}. During election backoff, that
      * limit is multiplied by the backoff factor.
+     *
+     * <p>Also reports the last contact of each follower to the listener.
      */
     boolean shouldCheckQuorum() {
         long quorumContactMillis;

@@ -30,6 +30,9 @@ final class RaftNode extends NodeImpl {
 
     private static final long LOCK_TIMEOUT_MILLIS = 1_000;
 
+    /** A read index for which JRaft never has to wait. */
+    private static final long ALREADY_APPLIED_INDEX = 0;
+
     /**
      * Whether the last attempt to take JRaft's read lock on this node failed. While this is true, further attempts do
      * not wait for the lock.
@@ -62,7 +65,12 @@ final class RaftNode extends NodeImpl {
             @Override
             public void setResponse(ReadIndexResponse response) {
                 boolean isCurrent = !isFromFollower && hasAppliedEarlierTerms.getAsBoolean();
-                done.setResponse(isCurrent ? response.toBuilder().setIndex(0).build() : response);
+                done.setResponse(
+                        isCurrent
+                                ? response.toBuilder()
+                                        .setIndex(ALREADY_APPLIED_INDEX)
+                                        .build()
+                                : response);
             }
 
             @Override

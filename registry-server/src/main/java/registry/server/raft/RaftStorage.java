@@ -47,6 +47,8 @@ public final class RaftStorage {
     /** The file that keeps a server from starting, relative to the data directory. */
     private static final String DIVERGED = "raft/diverged";
 
+    private static final int FATAL_ERROR_EXIT_CODE = 4;
+
     private static final DateTimeFormatter TIMESTAMP = DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss-SSS");
 
     private final NodeStore store;
@@ -181,7 +183,8 @@ public final class RaftStorage {
 
     /**
      * Returns the Raft IDs of the initial voters named in this server's bootstrap vote. The list is empty if this
-     * server did not take part in bootstrapping its current cluster.
+     * server did not take part in bootstrapping its current cluster, or has {@linkplain #forgetBootstrapVote forgotten}
+     * the vote.
      */
     public List<String> initialVoters() {
         return initialVoters;
@@ -220,6 +223,11 @@ public final class RaftStorage {
                 PROVISIONAL,
                 voters.size() == 1 ? "true" : ""));
         backUpRow(CLUSTER_ID, cluster);
+    }
+
+    /** Durably deletes the bootstrap vote. The server stays in its cluster, which is no longer provisional. */
+    public void forgetBootstrapVote() {
+        bind(clusterId, List.of());
     }
 
     /** Returns whether this server has bootstrapped alone and {@link #confirm} was never called. */
@@ -308,7 +316,7 @@ public final class RaftStorage {
         String advice = cause instanceof OutOfMemoryError ? ": " + HeapMonitor.ADVICE : "";
         System.err.println("==> stopping server immediately: " + reason + ": " + cause + advice);
         log.error("stopping server immediately: reason=\"{}\"", reason, cause);
-        store.stop(4);
+        store.stop(FATAL_ERROR_EXIT_CODE);
     }
 
     /** Returns whether a disk write is stalled; see {@link NodeStore#isStalled}. */

@@ -61,7 +61,7 @@ public interface ReplicatedLog {
 
     /**
      * Returns whether this server is the leader, has applied an entry of its current term, and has heard from a quorum
-     * within three election timeouts.
+     * within the election timeout plus one second.
      */
     boolean isReadyLeader();
 

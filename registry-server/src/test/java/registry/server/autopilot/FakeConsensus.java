@@ -58,7 +58,7 @@ public final class FakeConsensus extends StubConsensus {
     }
 
     @Override
-    public void removeVoter(String raftId) {
+    public void removePeer(String raftId) {
         throw ApiException.rejected("not supported in this test");
     }
 

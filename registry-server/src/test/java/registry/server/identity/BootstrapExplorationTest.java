@@ -95,7 +95,7 @@ class BootstrapExplorationTest {
 
         /** Collects the actions for this view and its extensions by any of the given servers. */
         void collectActions(List<Host> others, Set<Action> actions) {
-            if (!(action instanceof Action.Wait)) {
+            if (!(action instanceof Action.None)) {
                 actions.add(action);
             }
             for (int i = 0; i < others.size(); i++) {

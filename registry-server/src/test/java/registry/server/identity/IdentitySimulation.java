@@ -351,11 +351,11 @@ final class IdentitySimulation {
         Disk disk = host.disk;
         if (action instanceof Action.Remember) {
             hasChanged = true;
-        } else if (!(action instanceof Action.Wait)) {
+        } else if (!(action instanceof Action.None || action instanceof Action.Wait)) {
             log(host.name + " " + action);
         }
         switch (action) {
-            case Action.Wait _, Action.Transfer _ -> {
+            case Action.None _, Action.Wait _, Action.Transfer _ -> {
                 return false;
             }
             case Action.ChangeMembers(var changes) -> {

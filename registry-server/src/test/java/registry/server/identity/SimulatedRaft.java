@@ -216,7 +216,7 @@ final class SimulatedRaft {
                 return;
             }
             if (peer != leader && leadsAlone(peer)) {
-                // Mirrors JraftNode.haltOnConflict.
+                // Mirrors JraftNode.findConflict.
                 world.check(peer.disk.isRestoredImage, "a server with the cluster's history stops");
                 world.log(peer.name + " has diverged");
                 peer.process = null;

@@ -152,7 +152,7 @@ public final class LocalConsensus extends StubConsensus {
     }
 
     @Override
-    public void removeVoter(String raftId) {
+    public void removePeer(String raftId) {
         throw ApiException.rejected("cannot remove the only voter");
     }
 

@@ -29,7 +29,7 @@ public abstract class StubConsensus implements Consensus {
     }
 
     @Override
-    public void removeVoter(String raftId) {
+    public void removePeer(String raftId) {
         throw ApiException.noLeader();
     }
 
