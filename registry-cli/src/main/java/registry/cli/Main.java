@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import registry.agent.config.AgentFlags;
@@ -126,7 +127,7 @@ public final class Main {
         ACTIONS.put("catalog nodes", CatalogCommands::listNodes);
         ACTIONS.put("catalog services", CatalogCommands::listServices);
         ACTIONS.put("checks history", HealthCommands::history);
-        ACTIONS.put("config list", unsupportedFeature("kind", "Error listing config entries", "GET", "/v1/config/"));
+        ACTIONS.put("config list", unsupportedList("Error listing config entries", Main::configEntriesPath));
         ACTIONS.put("completion", (flags, terminal, _) -> CompletionCommand.run(COMMANDS, flags, terminal));
         ACTIONS.put("debug", DebugCommand::run);
         ACTIONS.put("dismiss", HealthCommands::dismiss);
@@ -137,7 +138,7 @@ public final class Main {
         ACTIONS.put("info", LocalAgentCommands::info);
         ACTIONS.put(
                 "intention list",
-                unsupportedFeature("", "Failed to retrieve the intentions list", "GET", "/v1/connect/intentions"));
+                unsupportedList("Failed to retrieve the intentions list", _ -> "/v1/connect/intentions"));
         ACTIONS.put("join", MemberCommands::join);
         ACTIONS.put("keygen", KeyringCommands::keygen);
         ACTIONS.put("keyring", KeyringCommands::run);
@@ -199,7 +200,7 @@ public final class Main {
                 buffer.flush();
             }
             if (terminal.out().checkError()) {
-                throw new CommandException("");
+                throw CommandException.silentExit(1);
             }
         };
     }
@@ -208,19 +209,11 @@ public final class Main {
      * Returns the action for a command whose Consul feature is not supported. The action still sends the command's API
      * request, so that the user sees the agent's error. If the request succeeds, the action prints the returned
      * entries.
-     *
-     * @param required the name of a required flag, or "" if there is none
-     * @param path the API path. If it ends with a slash, the value of the required flag is appended.
      */
-    private static Action unsupportedFeature(String required, String errorPrefix, String method, String path) {
+    private static Action unsupportedList(String errorPrefix, Function<Flags, String> path) {
         return (flags, terminal, agent) -> {
-            String value = flags.get(required);
-            if (!required.isEmpty() && value.isEmpty()) {
-                throw new CommandException("Missing required '-%s' flag".formatted(required));
-            }
-            String target = path.endsWith("/") ? UrlQuery.path(path, value) : path;
-            byte[] body =
-                    agent.call(errorPrefix, method, target, new UrlQuery()).body();
+            byte[] body = agent.call(errorPrefix, "GET", path.apply(flags), new UrlQuery())
+                    .body();
             if (body.length > 0 && flags.isJson()) {
                 terminal.printJson(Json.tree(body));
             } else if (body.length > 0) {
@@ -228,6 +221,13 @@ public final class Main {
                         .forEach(entry -> terminal.println(entry.path("Name").asText()));
             }
         };
+    }
+
+    private static String configEntriesPath(Flags flags) {
+        if (flags.get("kind").isEmpty()) {
+            throw new CommandException("Missing required '-kind' flag");
+        }
+        return UrlQuery.path("/v1/config/", flags.get("kind"));
     }
 
     private final Terminal terminal;

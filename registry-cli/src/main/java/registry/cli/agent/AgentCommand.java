@@ -33,7 +33,7 @@ public final class AgentCommand {
         try {
             int code = Agent.run(sources(flags));
             if (code != 0) {
-                throw new CommandException("", code);
+                throw CommandException.silentExit(code);
             }
         } catch (NotConfiguredException e) {
             throw new CommandException("==> " + e.getMessage(), EXIT_NOT_CONFIGURED);

@@ -102,6 +102,7 @@ final class ConfirmedMaintenance {
             } catch (CommandException | InterruptedException e) {
                 throw withNote(e, "To check the connection, the token and the ID, run: registry services list");
             }
+            rememberNode(instance);
             rejectOtherMaintenance(instance);
             try {
                 change(instance, shutdown);
@@ -182,6 +183,7 @@ final class ConfirmedMaintenance {
 
     private LocalInstance confirm() throws InterruptedException {
         LocalInstance instance = readLocal();
+        rememberNode(instance);
         requireTargetState("on the agent", instance.checks());
         String node = node();
         ServiceEntry entry = readCatalog(instance)
@@ -252,9 +254,11 @@ final class ConfirmedMaintenance {
         if (response.header("X-Consul-Reason").isEmpty()) {
             agent.requireOk(errorPrefix, response);
         }
-        LocalInstance instance = decode(response.body(), LocalInstance.class);
+        return decode(response.body(), LocalInstance.class);
+    }
+
+    private void rememberNode(LocalInstance instance) {
         instance.checks().forEach(check -> knownNode = check.node());
-        return instance;
     }
 
     private Stream<ServiceEntry> readCatalog(LocalInstance instance) throws InterruptedException {

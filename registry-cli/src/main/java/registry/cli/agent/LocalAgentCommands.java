@@ -19,7 +19,7 @@ public final class LocalAgentCommands {
     private LocalAgentCommands() {}
 
     public static void info(Flags flags, Terminal terminal, AgentConnection agent) {
-        agent.show("Error querying agent", "/v1/agent/self#/Stats", JsonNode.class, self -> {
+        agent.show("Error querying agent", "/v1/agent/self", "/Stats", JsonNode.class, self -> {
             self.at("/Stats")
                     .propertyStream()
                     .sorted(Map.Entry.comparingByKey())
@@ -53,7 +53,7 @@ public final class LocalAgentCommands {
                 terminal.out().write(bytes, offset, length);
                 if (terminal.out().checkError()) {
                     // Main reports the failure, unless the reader of a pipe has exited.
-                    throw new CommandException("", 0);
+                    throw CommandException.silentExit(0);
                 }
             }
         };
@@ -69,17 +69,18 @@ public final class LocalAgentCommands {
         if (enable && disable) {
             throw new CommandException("Only one of -enable or -disable may be provided");
         }
+        boolean isListing = !enable && !disable;
         boolean isConfirmed = flags.isGiven("wait") || flags.isGiven("min-passing");
-        if (isConfirmed && !enable && !disable) {
+        if (isConfirmed && isListing) {
             throw CommandException.usageError("-wait and -min-passing require -enable or -disable");
         }
         if (!enable && !isConfirmed && !flags.get("reason").isEmpty()) {
             throw new CommandException("Reason may only be provided with -enable");
         }
-        if (!enable && !disable && !service.isEmpty()) {
+        if (isListing && !service.isEmpty()) {
             throw new CommandException("Service requires either -enable or -disable");
         }
-        if (!enable && !disable) {
+        if (isListing) {
             printMaintenance(flags, terminal, agent);
             return;
         }

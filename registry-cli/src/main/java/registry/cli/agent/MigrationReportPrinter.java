@@ -30,15 +30,17 @@ record MigrationReportPrinter(MigrationReport report, Terminal terminal) {
         if (!report.rejected().isEmpty()) {
             printVerdict(
                     Color.RED,
-                    "FAILED: Do not switch this host. Fix the %s under \"Rejected\", and repeat this check."
+                    "FAILED",
+                    "Do not switch this host. Fix the %s under \"Rejected\", and repeat this check."
                             .formatted(counted("problem", report.rejected())));
         } else if (!report.warnings().isEmpty()) {
             printVerdict(
                     Color.YELLOW,
-                    "PASSED WITH WARNINGS: Review the %s above before you switch this host."
+                    "PASSED WITH WARNINGS",
+                    "Review the %s above before you switch this host."
                             .formatted(counted("warning", report.warnings())));
         } else {
-            printVerdict(Color.GREEN, "PASSED: This check found nothing that would stop this host.");
+            printVerdict(Color.GREEN, "PASSED", "This check found nothing that would stop this host.");
         }
     }
 
@@ -50,8 +52,8 @@ record MigrationReportPrinter(MigrationReport report, Terminal terminal) {
         }
     }
 
-    private void printVerdict(Color color, String verdict) {
-        terminal.printHighlighted(verdict, 0, verdict.indexOf(':'), color);
+    private void printVerdict(Color color, String verdict, String explanation) {
+        terminal.printHighlighted(verdict + ": " + explanation, 0, verdict.length(), color);
     }
 
     private static String counted(String noun, List<String> items) {

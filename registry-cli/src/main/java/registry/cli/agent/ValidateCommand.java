@@ -61,7 +61,7 @@ public final class ValidateCommand {
             terminal.println("Configuration is valid!");
         }
         if (!isValid) {
-            throw new CommandException("");
+            throw CommandException.silentExit(1);
         }
     }
 
@@ -102,7 +102,7 @@ public final class ValidateCommand {
             printer.printText();
         }
         if (hasFailed) {
-            throw new CommandException("");
+            throw CommandException.silentExit(1);
         }
     }
 }

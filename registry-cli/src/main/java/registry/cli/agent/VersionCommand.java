@@ -3,6 +3,7 @@ package registry.cli.agent;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import registry.agent.Version;
+import registry.api.compat.ConsulVersion;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
@@ -10,8 +11,6 @@ import registry.common.cli.Flags;
 
 /** The {@code registry version} command. */
 public final class VersionCommand {
-    private static final String VERSION_PREFIX = "Consul v";
-
     private VersionCommand() {}
 
     /**
@@ -25,8 +24,7 @@ public final class VersionCommand {
                 terminal.out().flush();
             }
             case "json" -> {
-                String version = Version.TEXT.substring(VERSION_PREFIX.length(), Version.TEXT.indexOf('\n'));
-                ObjectNode json = JsonNodeFactory.instance.objectNode().put("Version", version);
+                ObjectNode json = JsonNodeFactory.instance.objectNode().put("Version", ConsulVersion.TEXT);
                 json.put("Revision", "").put("Prerelease", "");
                 json.putObject("RPC").put("Default", 2).put("Min", 2).put("Max", 3);
                 terminal.printJson(json);

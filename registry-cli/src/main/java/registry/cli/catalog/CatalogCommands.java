@@ -25,6 +25,9 @@ import registry.common.client.UrlQuery;
 public final class CatalogCommands {
     private static final int SHORT_ID_LENGTH = 8;
 
+    /** The number of columns of the node table without {@code -detailed}. */
+    private static final int BRIEF_COLUMNS = 4;
+
     private CatalogCommands() {}
 
     public static void datacenters(Flags flags, Terminal terminal, AgentConnection agent) {
@@ -69,7 +72,7 @@ public final class CatalogCommands {
 
     private static String table(List<Node> nodes, boolean detailed) {
         var header = List.of("Node", "ID", "Address", "DC", "TaggedAddresses", "Meta");
-        var textTable = new TextTable(2).row(detailed ? header : header.subList(0, 4));
+        var textTable = new TextTable(2).row(detailed ? header : header.subList(0, BRIEF_COLUMNS));
         for (Node node : nodes) {
             String id = node.id();
             var cells = List.of(
@@ -79,7 +82,7 @@ public final class CatalogCommands {
                     node.datacenter(),
                     pairs(node.taggedAddresses()),
                     pairs(node.meta()));
-            textTable.row(detailed ? cells : cells.subList(0, 4));
+            textTable.row(detailed ? cells : cells.subList(0, BRIEF_COLUMNS));
         }
         return textTable.text();
     }

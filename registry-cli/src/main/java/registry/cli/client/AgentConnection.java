@@ -43,9 +43,10 @@ import registry.common.tls.TlsFiles;
  * The connection from a command to an agent. It is configured by the same flags and environment variables as the Consul
  * CLI, and reports failures in the same format.
  *
- * <p>All request methods throw a {@link CommandException} on a network error. Except for {@code send} and
- * {@code download}, they also throw it if the response status is not 200. In both cases, the message starts with the
- * method's {@code errorPrefix} argument.
+ * <p>The methods with an {@code errorPrefix} argument throw a {@link CommandException} on a network error. Except for
+ * {@code send} and {@code download}, they also throw it if the response status is not 200. In both cases, the message
+ * starts with that prefix. They add {@code -datacenter} and {@code -stale} to the given {@link UrlQuery}, so use a
+ * query for only one request.
  */
 public final class AgentConnection implements AutoCloseable {
     private static final String FILTERED_WARNING = "Results may be filtered by ACLs";
@@ -224,18 +225,24 @@ public final class AgentConnection implements AutoCloseable {
     /**
      * Sends a GET request and prints the response. With {@code -format=json}, the response is printed with all its
      * fields. Otherwise it is decoded and passed to {@code formatter}.
-     *
-     * @param path the API path. It may end with {@code #} and a JSON pointer that selects the part to print as JSON, as
-     *     in {@code /v1/agent/self#/Stats}.
      */
     public <T> void show(String errorPrefix, String path, Class<T> type, Consumer<T> formatter) {
-        String[] parts = path.split("#", 2);
-        JsonNode response = getJson(errorPrefix, parts[0]);
+        show(errorPrefix, path, "", type, formatter);
+    }
+
+    /** Prints a response like the other overload, but limits the JSON output to the part at a JSON pointer. */
+    public <T> void show(String errorPrefix, String path, String jsonPointer, Class<T> type, Consumer<T> formatter) {
+        JsonNode response = getJson(errorPrefix, path);
         if (flags.isJson()) {
-            terminal.printJson(response.at(parts.length < 2 ? "" : parts[1]));
+            terminal.printJson(response.at(jsonPointer));
         } else {
             formatter.accept(decode(response, type));
         }
+    }
+
+    /** Returns whether a conditional write, such as a check-and-set, took effect. The status is 200 either way. */
+    public static boolean wasApplied(Response response) {
+        return response.text().contains("true");
     }
 
     public Response putJson(String errorPrefix, String path, Object body) {

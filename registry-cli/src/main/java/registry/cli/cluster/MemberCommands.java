@@ -53,12 +53,14 @@ public final class MemberCommands {
         }
         if (found.isEmpty()) {
             agent.warnIfFiltered();
-            throw new CommandException("", EXIT_NO_MATCH);
+            throw CommandException.silentExit(EXIT_NO_MATCH);
         }
         if (!flags.isJson()) {
             boolean detailed = flags.isOn("detailed");
-            String header = "Node Address Status " + (detailed ? "Tags" : "Type Build Protocol DC Segment");
-            var textTable = new TextTable(2).row(header.split(" ", -1));
+            List<String> header = detailed
+                    ? List.of("Node", "Address", "Status", "Tags")
+                    : List.of("Node", "Address", "Status", "Type", "Build", "Protocol", "DC", "Segment");
+            var textTable = new TextTable(2).row(header);
             found.sort(Comparator.comparing(Member::name));
             found.forEach(member -> textTable.row(cells(member, segment, detailed)));
             printWithColoredStatus(textTable.text().lines().toList(), found, terminal);
@@ -77,7 +79,7 @@ public final class MemberCommands {
             String line = lines.get(i + 1);
             String status = status(members.get(i));
             int start = line.offsetByCodePoints(0, statusColumn);
-            terminal.printHighlighted(line, start, start + status.length(), Color.ofState(status));
+            terminal.printHighlighted(line, start, start + status.length(), Color.ofStatus(status));
         }
     }
 

@@ -1,6 +1,7 @@
 package registry.cli.cluster;
 
 import static registry.cli.client.AgentConnection.decode;
+import static registry.cli.client.AgentConnection.wasApplied;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -61,11 +62,11 @@ public final class OperatorCommands {
             }
         }
         var urlQuery = new UrlQuery().add("cas", Long.toString(index));
-        if (!agent.call("Error setting Autopilot configuration", "PUT", AUTOPILOT, urlQuery, Json.write(config))
-                .text()
-                .contains("true")) {
+        Response response =
+                agent.call("Error setting Autopilot configuration", "PUT", AUTOPILOT, urlQuery, Json.write(config));
+        if (!wasApplied(response)) {
             terminal.println("Configuration could not be atomically updated, please try again");
-            throw new CommandException("");
+            throw CommandException.silentExit(1);
         }
         terminal.println("Configuration updated!");
     }
@@ -167,7 +168,7 @@ public final class OperatorCommands {
     }
 
     public static void usage(Flags flags, Terminal terminal, AgentConnection agent) {
-        agent.show("Error fetching usage", "/v1/operator/usage#/Usage", OperatorUsage.class, response -> {
+        agent.show("Error fetching usage", "/v1/operator/usage", "/Usage", OperatorUsage.class, response -> {
             var textTable = new TextTable(2).row("Datacenter", "Nodes", "Services", "Service instances");
             response.usage()
                     .forEach((datacenter, counts) -> textTable.row(

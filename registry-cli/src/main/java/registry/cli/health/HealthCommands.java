@@ -34,6 +34,7 @@ public final class HealthCommands {
     private static final String HISTORY_PATH = "/v1/health/history";
     private static final String WHY_ERROR = "Error querying health";
     private static final String MAX_NODE_CHANGES = "3";
+    private static final String MAX_SEARCHED_CHANGES = "1000";
 
     private static final Duration STATUS_TIMEOUT = Duration.ofSeconds(8);
 
@@ -105,7 +106,7 @@ public final class HealthCommands {
             case UNKNOWN -> UNKNOWN;
         };
         if (code != 0) {
-            throw new CommandException("", code);
+            throw CommandException.silentExit(code);
         }
     }
 
@@ -196,8 +197,11 @@ public final class HealthCommands {
 
     private static ServiceDiagnosis diagnoseService(
             String service, HealthSummary summary, HealthFormatter formatter, AgentConnection agent) {
-        List<HealthChange> allChanges = history(agent, new UrlQuery().add("limit", "1000"));
-        var query = new UrlQuery().add("limit", "1000").add("service", service).add("states", "");
+        List<HealthChange> allChanges = history(agent, new UrlQuery().add("limit", MAX_SEARCHED_CHANGES));
+        var query = new UrlQuery()
+                .add("limit", MAX_SEARCHED_CHANGES)
+                .add("service", service)
+                .add("states", "");
         List<HealthChange> changes = history(agent, query);
         return new ServiceDiagnosis(service, summary, changes, allChanges, currentReports(agent), formatter);
     }

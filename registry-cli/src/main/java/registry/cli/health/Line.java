@@ -34,7 +34,15 @@ record Line(State state, String title, String rest) {
         if (title.isEmpty()) {
             terminal.println(rest);
         } else {
-            terminal.printHighlighted(text(), 0, title.length(), Color.ofState(state.jsonValue()));
+            terminal.printHighlighted(text(), 0, title.length(), color());
         }
+    }
+
+    private Color color() {
+        return switch (state) {
+            case HEALTHY -> Color.GREEN;
+            case DOWN -> Color.RED;
+            case DEGRADED, FLAPPING, MAINTENANCE, UNKNOWN -> Color.YELLOW;
+        };
     }
 }

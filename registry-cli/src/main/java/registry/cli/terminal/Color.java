@@ -12,14 +12,11 @@ public enum Color {
         this.ansiCode = ansiCode;
     }
 
-    /**
-     * Returns the color for a health summary state, such as {@code healthy}, a check status, or a gossip member status,
-     * such as {@code alive}.
-     */
-    public static Color ofState(String state) {
+    /** Returns the color for a check status, or for a gossip member status such as {@code alive}. */
+    public static Color ofStatus(String state) {
         return switch (state) {
-            case "healthy", "passing", "alive" -> GREEN;
-            case "down", "critical", "failed" -> RED;
+            case "passing", "alive" -> GREEN;
+            case "critical", "failed" -> RED;
             default -> YELLOW;
         };
     }

@@ -26,6 +26,11 @@ public final class CommandException extends RuntimeException {
         this(message, code, Usage.NOT_SHOWN);
     }
 
+    /** Returns an exception that only sets the exit code, which may be 0. */
+    public static CommandException silentExit(int code) {
+        return new CommandException("", code);
+    }
+
     /** Returns an exception for invalid arguments. */
     public static CommandException usageError(String message) {
         return new CommandException(message, 1, Usage.WITH_MESSAGE);
