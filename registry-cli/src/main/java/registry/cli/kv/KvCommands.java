@@ -1,6 +1,7 @@
 package registry.cli.kv;
 
 import static registry.cli.client.AgentConnection.decode;
+import static registry.cli.client.AgentConnection.wasApplied;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -14,11 +15,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import registry.agent.http.route.UrlCodec;
 import registry.api.KvPair;
 import registry.api.compat.GoBase64;
@@ -35,6 +38,32 @@ import registry.common.client.UrlQuery;
 /** The {@code registry kv} subcommands. */
 public final class KvCommands {
     private static final String READ_FAILED = "Error querying Consul agent";
+
+    /** The condition of {@code kv put}. */
+    private enum WriteMode {
+        UNCONDITIONAL,
+        CAS,
+        ACQUIRE,
+        RELEASE;
+
+        static WriteMode of(Flags flags) {
+            List<WriteMode> given = Stream.of(CAS, ACQUIRE, RELEASE)
+                    .filter(mode -> flags.isOn(mode.flag()))
+                    .toList();
+            if (given.size() > 1) {
+                throw new CommandException("Error! Specify only one of -cas, -acquire and -release");
+            }
+            return given.isEmpty() ? UNCONDITIONAL : given.getFirst();
+        }
+
+        private String flag() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+
+        boolean needsSession() {
+            return this == ACQUIRE || this == RELEASE;
+        }
+    }
 
     private KvCommands() {}
 
@@ -109,7 +138,9 @@ public final class KvCommands {
                 .row("ModifyIndex", Long.toString(pair.modifyIndex()))
                 .row("Session", holder(pair).orElse("-"))
                 .row("Value", "");
-        return textTable.text() + (value(pair).length == 0 ? "" : " ".repeat(12));
+        // The table strips the padding after the last label.
+        int padding = "ModifyIndex".length() - "Value".length() + TextTable.WIDE;
+        return textTable.text() + (value(pair).length == 0 ? "" : " ".repeat(padding));
     }
 
     public static void write(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
@@ -122,20 +153,15 @@ public final class KvCommands {
             throw new CommandException(
                     "Error! Too many arguments (expected 1 or 2, got %d)".formatted(arguments.size()));
         }
-        boolean cas = flags.isOn("cas");
-        boolean acquire = flags.isOn("acquire");
-        boolean release = flags.isOn("release");
-        if ((cas && (acquire || release)) || (acquire && release)) {
-            throw new CommandException("Error! Specify only one of -cas, -acquire and -release");
-        }
-        if (!cas && !flags.get("modify-index", "0").equals("0")) {
+        WriteMode mode = WriteMode.of(flags);
+        if (mode != WriteMode.CAS && !flags.get("modify-index", "0").equals("0")) {
             terminal.printError("Warning: -modify-index has no effect without -cas");
         }
         String session = flags.get("session");
-        if ((acquire || release) && session.isEmpty()) {
+        if (mode.needsSession() && session.isEmpty()) {
             throw new CommandException("Error! Missing -session (required with -acquire and -release)");
         }
-        if (!session.isEmpty() && !acquire && !release) {
+        if (!session.isEmpty() && !mode.needsSession()) {
             terminal.printError("Warning: -session has no effect without -acquire or -release");
         }
         byte[] data = arguments.size() == 2 ? terminal.data(arguments.get(1)) : new byte[0];
@@ -147,21 +173,25 @@ public final class KvCommands {
             }
         }
         var urlQuery = new UrlQuery()
-                .addIf(cas, "cas", flags.get("modify-index", "0"))
-                .addIf(acquire, "acquire", session)
-                .addIf(release, "release", session)
+                .addIf(mode == WriteMode.CAS, "cas", flags.get("modify-index", "0"))
+                .addIf(mode == WriteMode.ACQUIRE, "acquire", session)
+                .addIf(mode == WriteMode.RELEASE, "release", session)
                 .addIf(!flags.get("flags", "0").equals("0"), "flags", flags.get("flags"));
         String errorPrefix =
-                cas || acquire || release ? "Error! Did not write to " + key : "Error! Failed writing data";
-        if (!agent.call(errorPrefix, "PUT", path(key), urlQuery, data).text().contains("true")) {
+                mode == WriteMode.UNCONDITIONAL ? "Error! Failed writing data" : "Error! Did not write to " + key;
+        if (!wasApplied(agent.call(errorPrefix, "PUT", path(key), urlQuery, data))) {
             throw new CommandException(
-                    acquire
-                            ? "Error! Did not acquire lock"
-                            : release
-                                    ? "Error! Did not release lock"
-                                    : "Error! Did not write to %s: CAS failed".formatted(key));
+                    switch (mode) {
+                        case UNCONDITIONAL, CAS -> "Error! Did not write to %s: CAS failed".formatted(key);
+                        case ACQUIRE -> "Error! Did not acquire lock";
+                        case RELEASE -> "Error! Did not release lock";
+                    });
         }
-        String done = acquire ? "Lock acquired on" : release ? "Lock released on" : "Data written to";
+        String done = switch (mode) {
+            case UNCONDITIONAL, CAS -> "Data written to";
+            case ACQUIRE -> "Lock acquired on";
+            case RELEASE -> "Lock released on";
+        };
         terminal.println("Success! %s: %s".formatted(done, key));
     }
 
@@ -185,7 +215,8 @@ public final class KvCommands {
         }
         var urlQuery = new UrlQuery().addIf(cas, "cas", index).addIf(recurse, "recurse", "");
         String errorPrefix = "Error! Did not delete %s %s".formatted(recurse ? "prefix" : "key", key);
-        if (!agent.call(errorPrefix, "DELETE", path(key), urlQuery).text().contains("true") && cas) {
+        Response response = agent.call(errorPrefix, "DELETE", path(key), urlQuery);
+        if (cas && !wasApplied(response)) {
             throw new CommandException(errorPrefix + ": CAS failed");
         }
         terminal.println((recurse ? "Success! Deleted keys with prefix: " : "Success! Deleted key: ") + key);
@@ -193,12 +224,10 @@ public final class KvCommands {
 
     public static void export(Flags flags, Terminal terminal, AgentConnection agent) {
         PrintStream out = terminal.out();
-        var delimiter = new AtomicReference<>("[\n");
         var count = new AtomicLong();
         try (var _ = Progress.startIfOutputRedirected(terminal, () -> "Exported " + count + " keys")) {
             forEachEntry(agent, key(flags.argument()), pair -> {
-                count.incrementAndGet();
-                out.print(delimiter.getAndSet(",\n"));
+                out.print(count.getAndIncrement() == 0 ? "[\n" : ",\n");
                 out.print("\t{\n\t\t\"key\": %s,\n\t\t\"flags\": %s,\n\t\t\"value\": \""
                         .formatted(
                                 Terminal.escaped(new TextNode(pair.key()).toString()),
@@ -206,7 +235,7 @@ public final class KvCommands {
                 out.print(Base64.getEncoder().encodeToString(value(pair)) + "\"\n\t}");
             });
         }
-        terminal.println(delimiter.get().equals("[\n") ? "[]" : "\n]");
+        terminal.println(count.get() == 0 ? "[]" : "\n]");
     }
 
     public static void importEntries(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
