@@ -2,6 +2,7 @@ package registry.cli.lock;
 
 import java.time.Duration;
 import java.util.Optional;
+import java.util.OptionalLong;
 import registry.api.KvPair;
 import registry.cli.kv.KvCommands;
 import registry.cli.terminal.CommandException;
@@ -19,7 +20,7 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
     public void acquire(Runnable onBusy) throws InterruptedException {
         long index = 0;
         while (true) {
-            LockSession.Pairs read = session.read(path, false, index);
+            LockSession.Pairs read = session.readKey(path, index);
             read.first().ifPresent(KeyLock::requireLockFlags);
             if (holder(read).filter(id -> !id.equals(session.id())).isPresent()) {
                 onBusy.run();
@@ -44,9 +45,9 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
     @Override
     public void awaitLoss() throws InterruptedException {
         session.awaitLockLoss(index -> {
-            LockSession.Pairs read = session.read(path, false, index);
+            LockSession.Pairs read = session.readKey(path, index);
             boolean isHeld = holder(read).equals(Optional.of(session.id()));
-            return isHeld && !session.hasEnded() ? read.index() : -1;
+            return isHeld && !session.hasEnded() ? OptionalLong.of(read.index()) : OptionalLong.empty();
         });
     }
 
@@ -57,7 +58,7 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
 
     @Override
     public boolean cleanUp() {
-        KvPair pair = session.read(path, false, 0).first().orElse(null);
+        KvPair pair = session.readKey(path, 0).first().orElse(null);
         if (pair == null) {
             return true;
         }

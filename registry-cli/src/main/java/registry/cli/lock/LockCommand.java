@@ -94,14 +94,14 @@ public final class LockCommand {
                     ? new KeyLock(session, KvCommands.path(keyPrefix + LOCK))
                     : new SemaphoreLock(session, keyPrefix, holders);
             acquire(lock, timeout.isZero() ? NO_TIMEOUT : timeout);
-            int status = withLock(lock, session, child);
+            int status = runChild(lock, session, child);
             shutdown.beginCleanup();
             if (reason.get() != StopReason.RENEWAL_OVERDUE) {
                 lock.release();
                 printVerbose(lock.cleanUp() ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
             }
             if (status != 0 && flags.isOn("child-exit-code")) {
-                throw new CommandException("", status);
+                throw CommandException.silentExit(status);
             }
         }
     }
@@ -186,7 +186,7 @@ public final class LockCommand {
      * @return 2 if the child cannot be started or exits with a nonzero status, or 0 if the child succeeds or this
      *     method terminates it
      */
-    private int withLock(ClusterLock lock, LockSession session, ProcessBuilder builder) {
+    private int runChild(ClusterLock lock, LockSession session, ProcessBuilder builder) {
         printVerbose("Starting handler");
         Process child;
         try {

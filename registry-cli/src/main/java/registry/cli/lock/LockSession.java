@@ -1,11 +1,13 @@
 package registry.cli.lock;
 
 import static registry.cli.client.AgentConnection.decode;
+import static registry.cli.client.AgentConnection.wasApplied;
 
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import registry.api.KvPair;
@@ -171,7 +173,17 @@ final class LockSession implements AutoCloseable {
         }
     }
 
-    Pairs read(String path, boolean recurse, long index) {
+    /** Reads one key. Blocks on {@code index}, unless it is 0. */
+    Pairs readKey(String path, long index) {
+        return read(path, /* recurse= */ false, index);
+    }
+
+    /** Reads the keys under a prefix. Blocks on {@code index}, unless it is 0. */
+    Pairs readPrefix(String path, long index) {
+        return read(path, /* recurse= */ true, index);
+    }
+
+    private Pairs read(String path, boolean recurse, long index) {
         var urlQuery = new UrlQuery()
                 .add("consistent", "")
                 .addIf(recurse, "recurse", "")
@@ -191,9 +203,9 @@ final class LockSession implements AutoCloseable {
          * Reads the state of the lock.
          *
          * @param index the index to block on, or 0 to read the current state
-         * @return the index for the next query, or a negative value if the lock is lost
+         * @return the index for the next query, or empty if the lock is lost
          */
-        long poll(long index);
+        OptionalLong poll(long index);
     }
 
     /**
@@ -204,11 +216,11 @@ final class LockSession implements AutoCloseable {
         var cursor = new QueryCursor(clock, Duration.ZERO, _ -> RETRY_DELAY);
         while (true) {
             try {
-                long index = probe.poll(cursor.index());
-                if (index < 0) {
+                OptionalLong index = probe.poll(cursor.index());
+                if (index.isEmpty()) {
                     return;
                 }
-                cursor.onResponse(index);
+                cursor.onResponse(index.getAsLong());
             } catch (CommandException e) {
                 if (Thread.interrupted()) {
                     throw new InterruptedException();
@@ -223,15 +235,11 @@ final class LockSession implements AutoCloseable {
 
     /** Writes a key. Returns false if the condition of the write was not met. */
     boolean write(String path, UrlQuery urlQuery, byte[] value) {
-        return agent.call("failed to write lock", "PUT", path, urlQuery, value)
-                .text()
-                .contains("true");
+        return wasApplied(agent.call("failed to write lock", "PUT", path, urlQuery, value));
     }
 
     boolean delete(String path, UrlQuery urlQuery) {
-        return agent.call("failed to delete lock", "DELETE", path, urlQuery)
-                .text()
-                .contains("true");
+        return wasApplied(agent.call("failed to delete lock", "DELETE", path, urlQuery));
     }
 
     static boolean hasFlags(KvPair pair, String flags) {

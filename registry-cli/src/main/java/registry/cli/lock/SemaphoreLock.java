@@ -3,6 +3,7 @@ package registry.cli.lock;
 import java.io.UncheckedIOException;
 import java.util.HashSet;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
@@ -48,7 +49,7 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
     private record Content(int limit, Map<String, Boolean> holders) {}
 
     private View view(long index) {
-        LockSession.Pairs read = session.read(KvCommands.path(prefix), true, index);
+        LockSession.Pairs read = session.readPrefix(KvCommands.path(prefix), index);
         KvPair lock = null;
         var contenders = new HashSet<String>();
         for (KvPair pair : read.list()) {
@@ -121,7 +122,8 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
     public void awaitLoss() throws InterruptedException {
         session.awaitLockLoss(index -> {
             View view = view(index);
-            return view.holders().contains(session.id()) && !session.hasEnded() ? view.index() : -1;
+            boolean isHeld = view.holders().contains(session.id());
+            return isHeld && !session.hasEnded() ? OptionalLong.of(view.index()) : OptionalLong.empty();
         });
     }
 
