@@ -193,7 +193,7 @@ public final class AclCommands {
             terminal.printError(verdict);
         }
         if (!isAllowed) {
-            throw new CommandException("", EXIT_DENIED);
+            throw CommandException.silentExit(EXIT_DENIED);
         }
     }
 

@@ -20,6 +20,8 @@ import registry.api.AclTokenExpansion;
 /** Formats tokens, policies and roles as the Consul CLI does. */
 final class AclFormatter {
     private static final String INDENT = "   ";
+    private static final int LABEL_WIDTH = 14;
+    private static final int TOKEN_LABEL_WIDTH = 18;
 
     private AclFormatter() {}
 
@@ -30,20 +32,20 @@ final class AclFormatter {
 
     static String token(AclToken token, boolean meta) {
         var lines = new ArrayList<String>();
-        lines.add(line(18, "AccessorID", token.accessorId()));
+        lines.add(line(TOKEN_LABEL_WIDTH, "AccessorID", token.accessorId()));
         if (!token.secretId().isEmpty()) {
-            lines.add(line(18, "SecretID", token.secretId()));
+            lines.add(line(TOKEN_LABEL_WIDTH, "SecretID", token.secretId()));
         }
-        lines.add(line(18, "Description", token.description()));
-        lines.add(line(18, "Local", String.valueOf(token.local())));
+        lines.add(line(TOKEN_LABEL_WIDTH, "Description", token.description()));
+        lines.add(line(TOKEN_LABEL_WIDTH, "Local", String.valueOf(token.local())));
         if (!token.authMethod().isEmpty()) {
-            lines.add(line(18, "Auth Method", token.authMethod()));
+            lines.add(line(TOKEN_LABEL_WIDTH, "Auth Method", token.authMethod()));
         }
-        lines.add(line(18, "Create Time", time(token.createTime())));
+        lines.add(line(TOKEN_LABEL_WIDTH, "Create Time", time(token.createTime())));
         if (!token.expirationTime().isEmpty()) {
-            lines.add(line(18, "Expiration Time", time(token.expirationTime())));
+            lines.add(line(TOKEN_LABEL_WIDTH, "Expiration Time", time(token.expirationTime())));
         }
-        addMeta(lines, 18, token, meta);
+        addMeta(lines, TOKEN_LABEL_WIDTH, token, meta);
         addGrants(lines, token.grants(), token.roles());
         return String.join("\n", lines);
     }
@@ -123,9 +125,9 @@ final class AclFormatter {
     /** Formats a policy. A list entry omits the rules. */
     static String policy(AclPolicy policy, boolean meta, boolean isListEntry) {
         var lines = new ArrayList<String>();
-        lines.add(line(14, "Description", policy.description()));
-        lines.add(line(14, "Datacenters", String.join(", ", policy.datacenters())));
-        addMeta(lines, 14, policy, meta);
+        lines.add(line(LABEL_WIDTH, "Description", policy.description()));
+        lines.add(line(LABEL_WIDTH, "Datacenters", String.join(", ", policy.datacenters())));
+        addMeta(lines, LABEL_WIDTH, policy, meta);
         if (!isListEntry) {
             lines.add("Rules:");
             lines.add(policy.rules());
@@ -135,16 +137,16 @@ final class AclFormatter {
 
     static String role(AclRole role, boolean meta, boolean isListEntry) {
         var lines = new ArrayList<String>();
-        lines.add(line(14, "Description", role.description()));
-        addMeta(lines, 14, role, meta);
+        lines.add(line(LABEL_WIDTH, "Description", role.description()));
+        addMeta(lines, LABEL_WIDTH, role, meta);
         addGrants(lines, role.grants(), List.of());
         return withIdAndName(role.id(), role.name(), lines, isListEntry);
     }
 
     private static String withIdAndName(String id, String name, List<String> fields, boolean isListEntry) {
         List<String> first = isListEntry
-                ? List.of(name + ":", line(14, "ID", id))
-                : List.of(line(14, "ID", id), line(14, "Name", name));
+                ? List.of(name + ":", line(LABEL_WIDTH, "ID", id))
+                : List.of(line(LABEL_WIDTH, "ID", id), line(LABEL_WIDTH, "Name", name));
         return Stream.concat(first.stream(), fields.stream())
                 .collect(Collectors.joining(isListEntry ? "\n" + INDENT : "\n"));
     }

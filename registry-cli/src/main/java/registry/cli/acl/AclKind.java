@@ -36,6 +36,23 @@ public enum AclKind {
     POLICY("policies"),
     ROLE("roles");
 
+    private static final int UUID_LENGTH = 36;
+
+    /** The flags of each list in a token or role, by the list's JSON field. */
+    private static final Map<String, ListFlags> LIST_FLAGS = Map.of(
+            "Policies", new ListFlags("merge-policies", List.of("policy-id", "policy-name")),
+            "Roles", new ListFlags("merge-roles", List.of("role-id", "role-name")),
+            "ServiceIdentities", new ListFlags("merge-service-identities", List.of("service-identity")),
+            "NodeIdentities", new ListFlags("merge-node-identities", List.of("node-identity")));
+
+    /**
+     * The flags that update one list.
+     *
+     * @param merge the flag that keeps a token's existing entries
+     * @param entries the flags that give entries. Each also has a form with the prefix {@code append-}.
+     */
+    private record ListFlags(String merge, List<String> entries) {}
+
     private final String plural;
 
     AclKind(String plural) {
@@ -128,20 +145,15 @@ public enum AclKind {
      * lists of policies and identities, and replace any other field that they set.
      */
     private void mergeExisting(Flags flags, JsonNode existing, ObjectNode body) {
-        Map<String, List<String>> lists = Map.of(
-                "Policies", List.of("merge-policies", "policy-id", "policy-name"),
-                "Roles", List.of("merge-roles", "role-id", "role-name"),
-                "ServiceIdentities", List.of("merge-service-identities", "service-identity"),
-                "NodeIdentities", List.of("merge-node-identities", "node-identity"));
-        lists.values().forEach(options -> rejectReplacingWithAppending(flags, options));
+        LIST_FLAGS.values().forEach(list -> rejectReplacingWithAppending(flags, list));
         boolean merges = this != TOKEN && !flags.isOn("no-merge");
         existing.properties().forEach(field -> {
-            List<String> options = lists.get(field.getKey());
-            if (options == null) {
+            ListFlags list = LIST_FLAGS.get(field.getKey());
+            if (list == null) {
                 return;
             }
             boolean kept = this == TOKEN
-                    ? flags.isOn(options.getFirst()) || options.stream().skip(1).noneMatch(flags::isGiven)
+                    ? flags.isOn(list.merge()) || list.entries().stream().noneMatch(flags::isGiven)
                     : merges;
             if (kept) {
                 keepEntries(field.getValue(), body.withArray(field.getKey()));
@@ -165,11 +177,10 @@ public enum AclKind {
         }
     }
 
-    /** Checks the flags of one list. The first of {@code options} is its merge flag. */
-    private static void rejectReplacingWithAppending(Flags flags, List<String> options) {
-        for (String replacing : options.subList(1, options.size())) {
-            for (String other : options) {
-                if (flags.isGiven(replacing) && flags.isGiven("append-" + other) && !flags.isOn(options.getFirst())) {
+    private static void rejectReplacingWithAppending(Flags flags, ListFlags list) {
+        for (String replacing : list.entries()) {
+            for (String other : list.entries()) {
+                if (flags.isGiven(replacing) && flags.isGiven("append-" + other) && !flags.isOn(list.merge())) {
                     throw new CommandException(
                             "Cannot combine -%s with -append-%s: the first replaces the existing entries, and the second keeps them"
                                     .formatted(replacing, other));
@@ -219,7 +230,7 @@ public enum AclKind {
     /** Returns the full ID for an ID or its prefix, or for a name. One of the two is empty. */
     private String resolve(String id, String name, AgentConnection agent, String errorPrefix) {
         String known = builtInIds().getOrDefault(id, id);
-        if (known.length() == 36) {
+        if (known.length() == UUID_LENGTH) {
             return known;
         }
         var found = new ArrayList<String>();
