@@ -19,15 +19,24 @@ import registry.common.client.UrlQuery;
 public final class KeyringCommands {
     private static final int KEY_BYTES = 32;
     private static final String PATH = "/v1/operator/keyring";
-    private static final List<Change> CHANGES = List.of(
-            new Change("install", "POST", "Installing new gossip encryption key..."),
-            new Change("use", "PUT", "Changing primary gossip encryption key..."),
-            new Change("remove", "DELETE", "Removing gossip encryption key..."));
+    /** A keyring operation: its flag, its HTTP method and the message printed when it starts. */
+    private enum Change {
+        INSTALL("install", "POST", "Installing new gossip encryption key..."),
+        USE("use", "PUT", "Changing primary gossip encryption key..."),
+        REMOVE("remove", "DELETE", "Removing gossip encryption key...");
+
+        final String flag;
+        final String method;
+        final String notice;
+
+        Change(String flag, String method, String notice) {
+            this.flag = flag;
+            this.method = method;
+            this.notice = notice;
+        }
+    }
 
     private KeyringCommands() {}
-
-    /** A keyring operation: its flag, its HTTP method and the message printed when it starts. */
-    private record Change(String flag, String method, String notice) {}
 
     public static void keygen(Flags flags, Terminal terminal, AgentConnection agent) {
         terminal.println(generateKey());
@@ -41,8 +50,8 @@ public final class KeyringCommands {
     }
 
     public static void run(Flags flags, Terminal terminal, AgentConnection agent) {
-        List<Change> changes = CHANGES.stream()
-                .filter(change -> !flags.get(change.flag()).isEmpty())
+        List<Change> changes = Arrays.stream(Change.values())
+                .filter(change -> !flags.get(change.flag).isEmpty())
                 .toList();
         boolean lists = flags.isOn("list") || flags.isOn("list-primary");
         if (changes.size() + (lists ? 1 : 0) > 1) {
@@ -61,11 +70,11 @@ public final class KeyringCommands {
             list(flags, terminal, agent, urlQuery);
         } else {
             Change change = changes.getFirst();
-            terminal.println("==> " + change.notice());
-            byte[] key = Json.write(Map.of("Key", flags.get(change.flag())));
+            terminal.println("==> " + change.notice);
+            byte[] key = Json.write(Map.of("Key", flags.get(change.flag)));
             // Look them up first, because the change can make them unreachable.
-            List<String> unchanged = change.flag().equals("install") ? List.of() : otherDatacenters(agent);
-            agent.call("error", change.method(), PATH, urlQuery, key);
+            List<String> unchanged = change == Change.INSTALL ? List.of() : otherDatacenters(agent);
+            agent.call("error", change.method, PATH, urlQuery, key);
             if (!unchanged.isEmpty()) {
                 terminal.printError(("Warning: The keys of other datacenters are unchanged: %s. If they share "
                                 + "this datacenter's key, run each step of the rotation there too.")

@@ -51,6 +51,17 @@ public final class SnapshotCommands {
     private static final String IMPORT_FAILED = "Error importing";
     private static final List<String> SUFFIX_NAMES = List.of("version", "dc", "node", "status");
 
+    private enum RegistrationKind {
+        SERVICE,
+        CHECK;
+
+        /** Returns the name used in messages and API paths. */
+        @Override
+        public String toString() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
     private SnapshotCommands() {}
 
     public static void save(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
@@ -128,7 +139,7 @@ public final class SnapshotCommands {
     }
 
     public static void restore(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
-        Path file = existingFile(flags);
+        Path file = inputFileOrCopy(flags);
         // This route needs no permission, and fails if ACLs are disabled.
         if (agent.send(RESTORE_FAILED, "GET", "/v1/acl/replication", new UrlQuery(), new byte[0])
                 .isOk()) {
@@ -214,7 +225,7 @@ public final class SnapshotCommands {
     }
 
     public static void decode(Flags flags, Terminal terminal, AgentConnection agent) {
-        Path file = existingFile(flags);
+        Path file = inputFileOrCopy(flags);
         Consumer<JsonNode> lines = line -> terminal.println(line.toString());
         try {
             if (ConsulState.isAt(file)) {
@@ -230,7 +241,7 @@ public final class SnapshotCommands {
     }
 
     public static void inspect(Flags flags, Terminal terminal, AgentConnection agent) {
-        Path file = existingFile(flags);
+        Path file = inputFileOrCopy(flags);
         ObjectNode header;
         List<StateCodec.Size> sizes;
         Map<String, SortedSet<String>> meshServices = Map.of();
@@ -330,7 +341,7 @@ public final class SnapshotCommands {
     }
 
     /** Returns the FILE argument, or a temporary copy if it is a pipe, which has no size and can be read only once. */
-    private static Path existingFile(Flags flags) {
+    private static Path inputFileOrCopy(Flags flags) {
         Path file = file(flags);
         if (!Files.exists(file)) {
             throw new CommandException(
@@ -349,7 +360,7 @@ public final class SnapshotCommands {
 
     /** Runs {@code registry import}, which imports a Consul snapshot or data directory. */
     public static void importAll(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
-        Path path = existingFile(flags);
+        Path path = inputFileOrCopy(flags);
         boolean hasState = ConsulState.isAt(path);
         if (!hasState && !ConsulAgentStateReader.existsIn(path)) {
             throw new CommandException("%s: no Consul data found in %s".formatted(IMPORT_FAILED, file(flags)));
@@ -363,8 +374,8 @@ public final class SnapshotCommands {
         }
         if (Files.isDirectory(path)) {
             ConsulAgentStateReader files = ConsulAgentStateReader.read(path, Instant.now());
-            int registered = register(terminal, agent, "service", files.services())
-                    + register(terminal, agent, "check", files.checks());
+            int registered = register(terminal, agent, RegistrationKind.SERVICE, files.services())
+                    + register(terminal, agent, RegistrationKind.CHECK, files.checks());
             files.unreadable().forEach(file -> terminal.printError("Skipped: " + file));
             boolean isEmpty = files.services().isEmpty()
                     && files.checks().isEmpty()
@@ -376,11 +387,12 @@ public final class SnapshotCommands {
     }
 
     /** Returns the number of registrations that the agent accepted. */
-    private static int register(Terminal terminal, AgentConnection agent, String kind, List<ObjectNode> bodies) {
+    private static int register(
+            Terminal terminal, AgentConnection agent, RegistrationKind kind, List<ObjectNode> bodies) {
         int registered = 0;
         for (ObjectNode body : bodies) {
             try {
-                if (kind.equals("check")
+                if (kind == RegistrationKind.CHECK
                         && HealthCheck.isMaintenance(body.path("ID").asText())) {
                     enableMaintenance(agent, body);
                 } else {
