@@ -30,6 +30,17 @@ import registry.common.tls.TlsFiles;
  * @param directory the directory for keytool's temporary key store
  */
 record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
+    // The object identifiers of extensions, and the DER tags of their fields (RFC 5280, sections 4.2.1.6 and 4.2.1.10).
+    private static final String SUBJECT_ALT_NAME_OID = "2.5.29.17";
+    private static final String NAME_CONSTRAINTS_OID = "2.5.29.30";
+    private static final int SEQUENCE = 0x30;
+    private static final int DNS_NAME = 0x82;
+    private static final int IP_ADDRESS = 0x87;
+    private static final int PERMITTED_SUBTREES = 0xa0;
+
+    /** The flag of a DER length in long form. The other bits count the length bytes that follow. */
+    private static final int LONG_LENGTH = 0x80;
+
     /**
      * Creates a self-signed CA.
      *
@@ -41,13 +52,12 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
         String commonName = name.isEmpty() ? "Registry Agent CA " + new BigInteger(127, new SecureRandom()) : name;
         var extensions = new ArrayList<>(List.of("bc:critical=ca:true", "ku:critical=keyCertSign,cRLSign"));
         if (!domains.isEmpty()) {
-            // The name constraints extension, as specified in RFC 5280, section 4.2.1.10.
             var permitted = new ByteArrayOutputStream();
             for (String domain : domains) {
-                permitted.writeBytes(der(0x30, dnsName(domain)));
+                permitted.writeBytes(der(SEQUENCE, dnsName(domain)));
             }
-            extensions.add("2.5.29.30:critical="
-                    + HexFormat.of().formatHex(der(0x30, der(0xa0, permitted.toByteArray()))));
+            extensions.add(NAME_CONSTRAINTS_OID + ":critical="
+                    + HexFormat.of().formatHex(der(SEQUENCE, der(PERMITTED_SUBTREES, permitted.toByteArray()))));
         }
         PrivateKeyEntry keyEntry = generate(
                 directory,
@@ -83,7 +93,8 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
             alternatives.writeBytes(dnsName(name));
         }
         for (String address : addresses) {
-            alternatives.writeBytes(der(0x87, InetAddress.getByName(address).getAddress()));
+            alternatives.writeBytes(
+                    der(IP_ADDRESS, InetAddress.getByName(address).getAddress()));
         }
         return generate(
                 directory,
@@ -95,7 +106,7 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
                 "eku=" + uses,
                 // Set subjectAltName by its OID to bypass keytool's validation. Datacenter names
                 // may contain underscores, and keytool rejects underscores in DNS names.
-                "2.5.29.17=" + HexFormat.of().formatHex(der(0x30, alternatives.toByteArray())));
+                SUBJECT_ALT_NAME_OID + "=" + HexFormat.of().formatHex(der(SEQUENCE, alternatives.toByteArray())));
     }
 
     private static byte[] dnsName(String name) throws IOException {
@@ -103,7 +114,7 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
             throw new IOException(
                     "invalid DNS name \"%s\": expected ASCII, such as the name's xn-- form".formatted(name));
         }
-        return der(0x82, name.getBytes(StandardCharsets.US_ASCII));
+        return der(DNS_NAME, name.getBytes(StandardCharsets.US_ASCII));
     }
 
     private static byte[] der(int tag, byte[] value) {
@@ -111,10 +122,10 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
         var encoded = new ByteArrayOutputStream();
         encoded.write(tag);
         if (size > 0xff) {
-            encoded.write(0x82);
+            encoded.write(LONG_LENGTH | 2);
             encoded.write(size >> 8);
         } else if (size > 0x7f) {
-            encoded.write(0x81);
+            encoded.write(LONG_LENGTH | 1);
         }
         encoded.write(size);
         encoded.writeBytes(value);
