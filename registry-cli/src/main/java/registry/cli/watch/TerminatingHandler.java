@@ -26,7 +26,7 @@ final class TerminatingHandler implements WatchHandler {
 
     /** Creates a handler with the {@code command} and {@code timeout} of {@link ScriptWatchHandler}. */
     TerminatingHandler(List<String> command, @Nullable Duration timeout) {
-        script = new ScriptWatchHandler(command, /* output= */ null, timeout, this::onStart);
+        script = new ScriptWatchHandler(command, /* output= */ null, timeout, this::recordProcessAndUnlock);
         Runtime.getRuntime().addShutdownHook(new Thread(this::terminate));
     }
 
@@ -44,7 +44,7 @@ final class TerminatingHandler implements WatchHandler {
         }
     }
 
-    private void onStart(ProcessHandle process) {
+    private void recordProcessAndUnlock(ProcessHandle process) {
         running = List.of(process);
         lock.unlock();
     }

@@ -52,7 +52,8 @@ public final class WatchCommand {
                 (e, retry) -> terminal.printError("Watch errored: type=%s error=\"%s\" retry=%ds"
                         .formatted(watch.type(), AgentConnection.reason(e, client.agent()), retry.toSeconds()));
         boolean hasCommand = !flags.arguments().isEmpty();
-        WatchHandler handler = hasCommand ? script(flags, terminal, isHealth) : (_, result) -> show(result, terminal);
+        WatchHandler handler =
+                hasCommand ? script(flags, terminal, isHealth) : (_, result) -> printAndStop(result, terminal);
         try {
             if (!isHealth) {
                 WatchHandler reporting = reportingFailures(handler, flags, terminal);
@@ -114,7 +115,7 @@ public final class WatchCommand {
         };
     }
 
-    private static boolean show(JsonNode result, Terminal terminal) {
+    private static boolean printAndStop(JsonNode result, Terminal terminal) {
         terminal.printJson(result);
         return false;
     }
