@@ -3,6 +3,7 @@ package registry.cli.testcluster;
 import java.net.InetAddress;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 import registry.common.net.IpAddresses;
 
 /**
@@ -10,10 +11,10 @@ import registry.common.net.IpAddresses;
  * of each agent.
  *
  * @param listen the address of the control API and of the agents' HTTP and DNS listeners
- * @param configFiles the configuration files of every agent
+ * @param extraConfigFiles the user's configuration files, which every agent loads
  */
 record ClusterLayout(
-        int servers, int clients, InetAddress listen, int controlPort, Path directory, List<String> configFiles) {
+        int servers, int clients, InetAddress listen, int controlPort, Path directory, List<String> extraConfigFiles) {
     /** The address of all gossip and RPC listeners. */
     static final String PEER_HOST = "127.0.0.1";
 
@@ -23,6 +24,17 @@ record ClusterLayout(
         DNS,
         GOSSIP,
         RPC
+    }
+
+    /** Returns the generated configuration file. */
+    Path settingsFile() {
+        return directory.resolve("settings.json");
+    }
+
+    /** Returns the configuration files of every agent, in the order of loading. */
+    List<String> configFiles() {
+        return Stream.concat(Stream.of(settingsFile().toString()), extraConfigFiles.stream())
+                .toList();
     }
 
     static int portCount(int agents) {

@@ -10,9 +10,7 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Base64;
-import java.util.List;
 import java.util.TreeMap;
 import java.util.UUID;
 import registry.agent.config.ConfigLoader;
@@ -66,10 +64,7 @@ public final class TestClusterCommand {
             int port = claim == null ? fixedPort : claim.getLocalPort() + 1;
             Path directory = createDirectory(terminal);
             Thread.ofPlatform().daemon().start(() -> exitAtEndOfInput(terminal.in()));
-            var files =
-                    new ArrayList<>(List.of(directory.resolve("settings.json").toString()));
-            files.addAll(flags.all("config"));
-            start(new ClusterLayout(servers, clients, listen, port, directory, files), terminal);
+            start(new ClusterLayout(servers, clients, listen, port, directory, flags.all("config")), terminal);
             // Also watch the parent process, because another process may keep standard input open
             // after the parent exits.
             while (ProcessHandle.current().parent().equals(parent)) {
@@ -115,10 +110,11 @@ public final class TestClusterCommand {
     /** Starts the agents and the control API, and prints the startup line when they are ready. */
     private static void start(ClusterLayout layout, Terminal terminal) throws IOException, InterruptedException {
         writeSettings(layout);
-        var cluster = new LocalCluster(layout, managementToken(layout.configFiles()));
+        var cluster = new LocalCluster(layout, managementToken(layout));
         String secret = UUID.randomUUID().toString();
         new ControlApi(cluster, secret).listen(new InetSocketAddress(layout.listen(), layout.controlPort()));
         TestAgent leader = cluster.awaitFirstStart(new Deadline(Deadline.DEFAULT_TIMEOUT));
+        // The test kit recognizes this line by its first field, "agents".
         var line = new TreeMap<>(cluster.description(leader.name()));
         line.put("control", "http://" + layout.clientAddress(layout.controlPort()));
         line.put("secret", secret);
@@ -128,7 +124,7 @@ public final class TestClusterCommand {
     private static void writeSettings(ClusterLayout layout) throws IOException {
         byte[] key = UUID.randomUUID().toString().replace("-", "").getBytes(UTF_8);
         Files.writeString(
-                Path.of(layout.configFiles().getFirst()),
+                layout.settingsFile(),
                 SETTINGS.formatted(
                         Json.mapper().writeValueAsString(layout.directory().toString()),
                         Base64.getEncoder().encodeToString(key),
@@ -136,12 +132,14 @@ public final class TestClusterCommand {
     }
 
     /** Returns the initial management token, or "" if ACLs are disabled. */
-    private static String managementToken(List<String> files) {
-        if (files.size() == 1) {
+    private static String managementToken(ClusterLayout layout) {
+        if (layout.extraConfigFiles().isEmpty()) {
             return "";
         }
-        AclConfig acl =
-                ConfigLoader.load(ConfigSources.files(files, "")).config().acl().server();
+        AclConfig acl = ConfigLoader.load(ConfigSources.files(layout.configFiles(), ""))
+                .config()
+                .acl()
+                .server();
         return acl.enabled() ? acl.initialManagement() : "";
     }
 
