@@ -29,7 +29,8 @@ public final class NativeMain {
 
     public static void main(String[] line) throws ReflectiveOperationException, JoranException {
         int optionCount = Arrays.asList(line).indexOf("-cp");
-        if (optionCount < 0 || line.length < optionCount + 3) {
+        int mainClassIndex = optionCount + 2; // After "-cp JAR".
+        if (optionCount < 0 || mainClassIndex >= line.length) {
             fail("this executable needs a launcher: run bin/registry or bin/registry-haproxy");
         }
         for (String option : Arrays.copyOf(line, optionCount)) {
@@ -47,8 +48,8 @@ public final class NativeMain {
         // This signal ends neither a JVM nor Consul.
         SignalHandler.install("USR2", () -> {});
 
-        String mainClass = line[optionCount + 2];
-        String[] args = Arrays.copyOfRange(line, optionCount + 3, line.length);
+        String mainClass = line[mainClassIndex];
+        String[] args = Arrays.copyOfRange(line, mainClassIndex + 1, line.length);
         switch (mainClass) {
             case "registry.cli.Main" -> {
                 Main.main(args);
