@@ -148,7 +148,7 @@ function ConnectionState() {
         state = 'Paused';
     }
     return html`
-        <span class="connection ${state === 'Live' ? 'passing' : 'warning'}">${state}</span>
+        <span class="connection ${isStale() ? 'warning' : 'passing'}">${state}</span>
         <button type="button" class="plain" onClick=${togglePause}>
             ${isPaused() ? 'Resume updates' : 'Pause updates'}
         </button>`;

@@ -46,6 +46,9 @@ export const ROLE = {
     builtInIds: [],
 };
 
+/** The route parameter that is used instead of an ID when creating an object. */
+export const CREATE = 'create';
+
 /** Returns the kind for a route parameter. The default is tokens. */
 export const aclKind = plural => [POLICY, ROLE].find(kind => kind.plural === plural) ?? TOKEN;
 

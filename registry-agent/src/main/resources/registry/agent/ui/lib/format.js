@@ -67,6 +67,7 @@ export const withWholeSeconds = duration => duration.replace(/\.\d+s$/, 's');
 export const isKnownTime = time => new Date(time ?? NaN).getTime() > 0;
 
 const timeFormat = new Intl.DateTimeFormat('en-US', {timeStyle: 'medium', hourCycle: 'h23'});
+const minuteFormat = new Intl.DateTimeFormat('en-US', {timeStyle: 'short', hourCycle: 'h23'});
 const dayFormat = new Intl.DateTimeFormat('en-US', {day: 'numeric', month: 'short'});
 const fullFormat =
     new Intl.DateTimeFormat('en-US', {dateStyle: 'full', timeStyle: 'long', hourCycle: 'h23'});
@@ -85,7 +86,7 @@ export const formatFullTime = time => fullFormat.format(new Date(time));
 
 /** Formats a label for a time axis that spans `range` milliseconds. */
 export const formatTick = (time, range) =>
-    range > DAY ? dayFormat.format(time) : timeFormat.format(time).slice(0, 5);
+    (range > DAY ? dayFormat : minuteFormat).format(time);
 
 /**
  * Returns whether a command stays the same when it is displayed and pasted. With a control

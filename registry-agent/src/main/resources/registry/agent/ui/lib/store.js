@@ -68,7 +68,10 @@ export function onChange(callback) {
     listener = callback;
 }
 
-/** Replaces the sets of watched and polled paths, and discards the results of all others. */
+/**
+ * Replaces the sets of watched and polled paths, and discards the results of all others. A change
+ * also resumes paused updates.
+ */
 export function subscribe(watched, polled) {
     const watchedChanged = watched.join() !== watchedPaths.join();
     if (!watchedChanged && polled.join() === polledPaths.join()) {
@@ -115,7 +118,7 @@ function restartPathLoops() {
     restartWatchLoop();
 }
 
-/** Discards all results and fetches them again. Call this when the token changes. */
+/** Ends a pause, discards all results and fetches them again. Call this when the token changes. */
 export function reset() {
     results.clear();
     summary = undefined;

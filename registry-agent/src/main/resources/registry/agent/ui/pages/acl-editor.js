@@ -5,6 +5,7 @@ import {
     aclKind,
     aclPath,
     ConflictError,
+    CREATE,
     editedFields,
     POLICY,
     ROLE,
@@ -26,9 +27,6 @@ import {Copyable} from '../components/copy.js';
 import {useSubmit} from '../components/form.js';
 import {ErrorNotice, Notice, PageHeader, Pending, Properties} from '../components/page.js';
 import {Name} from '../components/text.js';
-
-/** The route parameter that is used instead of an ID when creating an object. */
-const CREATE = 'create';
 
 const FIELDS = new Map([[TOKEN, TokenFields], [POLICY, PolicyFields], [ROLE, RoleFields]]);
 

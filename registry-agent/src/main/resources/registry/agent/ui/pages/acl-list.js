@@ -1,5 +1,5 @@
 // The lists of ACL tokens, policies and roles, and of recently denied requests.
-import {aclHref, aclKind, POLICY, ROLE, TOKEN} from '../lib/acl.js';
+import {aclHref, aclKind, CREATE, POLICY, ROLE, TOKEN} from '../lib/acl.js';
 import {config} from '../lib/config.js';
 import {capitalize, formatDuration, isKnownTime, sanitize} from '../lib/format.js';
 import {html} from '../lib/html.js';
@@ -41,7 +41,7 @@ function Acls(route) {
     return html`
         <${PageHeader} title="Access control" docs="guides/acl-tokens.md">
             ${canCreate && html`
-                <a class="button primary" href=${aclHref(kind, 'create')}>
+                <a class="button primary" href=${aclHref(kind, CREATE)}>
                     Create ${kind.singular}
                 </a>`}
         <//>

@@ -13,6 +13,7 @@ import {Link, Name, NodeLink} from '../components/text.js';
 
 const SESSIONS = '/v1/session/list';
 const LOCKED_KEYS = '/v1/kv/?recurse&locked';
+const NANOS_PER_SECOND = 1e9;
 
 export const sessionsPage = {
     title: () => 'Sessions',
@@ -69,7 +70,7 @@ const COLUMNS = [
         sortKey: row => row.Behavior,
         cell: row => row.Behavior,
     },
-    {label: 'Lock delay', labelOnPhone: true, cell: row => `${row.LockDelay / 1e9}s`},
+    {label: 'Lock delay', labelOnPhone: true, cell: row => `${row.LockDelay / NANOS_PER_SECOND}s`},
     {
         label: 'Actions',
         width: '130px',
