@@ -85,8 +85,7 @@ public final class ErrorRateTracker {
         Map<Key, Counters> sampled = new HashMap<>();
         var causes = new ConnectCauses();
         // Skip servers in maintenance, which include the many unused slots.
-        String arguments = "-1 " + (BACKENDS | SERVERS) + " -1 no-maint";
-        for (Map<String, String> row : Statistics.rows(session, arguments)) {
+        for (Map<String, String> row : Statistics.rows(session, Statistics.ALL_IDS, BACKENDS | SERVERS, " no-maint")) {
             var key = new Key(row.getOrDefault("pxname", ""), row.getOrDefault("svname", ""));
             Counters current = Counters.of(row);
             sampled.put(key, current);

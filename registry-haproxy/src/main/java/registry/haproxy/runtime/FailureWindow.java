@@ -123,7 +123,7 @@ public final class FailureWindow {
         }
     }
 
-    /** Returns the latest buckets that justify the new impact. */
+    /** Updates the impact, and returns the latest buckets that justify it. */
     private List<Bucket> updateImpact(long now) {
         List<Bucket> recent = latest(0, now);
         if (failures(buckets) == 0) {

@@ -1,7 +1,6 @@
 package registry.haproxy.runtime;
 
 import java.io.IOException;
-import java.net.SocketTimeoutException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashSet;
@@ -19,7 +18,8 @@ import registry.haproxy.runtime.RuntimeApi.Session;
  * @param socket a session that opens a new connection for each command
  */
 public record MasterCli(Session socket) {
-    private static final Pattern ROW = Pattern.compile("(\\d+)\\s+(master|worker)\\s+\\S+(?: \\[failed: (\\d+)\\])?.*");
+    private static final Pattern ROW =
+            Pattern.compile("(?<pid>\\d+)\\s+(?<type>master|worker)\\s+\\S+(?: \\[failed: (?<failed>\\d+)\\])?.*");
 
     /**
      * The output of {@code show proc}.
@@ -68,11 +68,11 @@ public record MasterCli(Session socket) {
             if (!row.matches()) {
                 continue;
             }
-            if (row.group(2).equals("master")) {
-                pid = Long.parseLong(row.group(1));
-                failed = row.group(3) == null ? 0 : Integer.parseInt(row.group(3));
+            if (row.group("type").equals("master")) {
+                pid = Long.parseLong(row.group("pid"));
+                failed = row.group("failed") == null ? 0 : Integer.parseInt(row.group("failed"));
             } else {
-                listed.add(Long.parseLong(row.group(1)));
+                listed.add(Long.parseLong(row.group("pid")));
             }
         }
         if (pid == 0) {
@@ -139,7 +139,7 @@ public record MasterCli(Session socket) {
         try {
             socket.send("reload");
         } catch (IOException e) {
-            if (!(e.getCause() instanceof SocketTimeoutException)) {
+            if (!UnixRuntimeApi.isReadTimeout(e)) {
                 throw e;
             }
         }

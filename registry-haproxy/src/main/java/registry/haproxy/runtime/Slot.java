@@ -17,7 +17,7 @@ import registry.haproxy.catalog.ServerWeights.Health;
  *     name.
  * @param id the server ID, which for a regular slot is its number
  * @param admin the {@code srv_admin_state} bit mask
- * @param operational the {@code srv_op_state} value; 0 means down
+ * @param operational the {@code srv_op_state} value
  * @param sinceChange the seconds since the last state change
  * @param checkStatus the result of the last health check, which does not change during maintenance
  * @param isBeingChecked whether a health check is in progress
@@ -51,19 +51,38 @@ public record Slot(
     public static final int FORCED_MAINTENANCE = 0x01;
     public static final int FORCED_DRAIN = 0x08;
     private static final int RESOLUTION_MAINTENANCE = 0x20;
-    private static final int DRAIN = FORCED_DRAIN | 0x10;
+    private static final int INHERITED_DRAIN = 0x10;
+    private static final int DRAIN = FORCED_DRAIN | INHERITED_DRAIN;
     // These are bits of srv_agent_state. The first has the same meaning in srv_check_state.
     static final int IN_PROGRESS = 0x01;
     public static final int AGENT_CONFIGURED = 0x02;
     private static final int AGENT_ENABLED = 0x04;
-    // These are L4OK, L6OK, L7OKD and PROCOK in HAProxy's enum healthcheck_status.
-    private static final Set<Integer> PASSED = Set.of(6, 9, 15, 20);
-    // These are L4TOUT and L4CON in the same enum.
-    private static final int CONNECTION_TIMED_OUT = 7;
-    private static final int CONNECTION_FAILED = 8;
-    // This is the srv_op_state value SRV_ST_STARTING.
+
+    // These are values of srv_check_status (enum healthcheck_status). L4 is TCP, and L6 is TLS.
+    private static final int L4_OK = 6;
+    private static final int L4_TIMEOUT = 7;
+    private static final int L4_CONNECTION_FAILED = 8;
+    private static final int L6_OK = 9;
+    private static final int L6_TIMEOUT = 10;
+    private static final int L6_INVALID_RESPONSE = 11;
+    private static final int L7_TIMEOUT = 12;
+    private static final int L7_INVALID_RESPONSE = 13;
+    private static final int L7_OK = 15;
+    private static final int L7_WRONG_STATUS = 17;
+    private static final int EXTERNAL_PROCESS_OK = 20;
+    private static final Set<Integer> PASSED = Set.of(L4_OK, L6_OK, L7_OK, EXTERNAL_PROCESS_OK);
+
+    // These are values of srv_op_state.
+    public static final int STOPPED = 0;
     private static final int STARTING = 1;
+    public static final int RUNNING = 2;
+
     private static final Pattern SLOT_NAME = Pattern.compile("srv[0-9]{1,5}");
+
+    /** Returns the server name of the regular slot with the given number. */
+    public static String nameOf(int number) {
+        return "srv" + number;
+    }
 
     /**
      * Returns whether this is the backup slot of a traffic split. It holds an instance of a subset with 0 percent,
@@ -121,24 +140,24 @@ public record Slot(
     /** Returns why the last health check failed, or empty if it passed or has no description. */
     public Optional<String> checkFailureReason() {
         return switch (checkStatus) {
-            case CONNECTION_TIMED_OUT, 12 -> Optional.of("timed out");
-            case CONNECTION_FAILED -> Optional.of("connection failed");
-            case 10 -> Optional.of("TLS handshake timed out");
-            case 11 -> Optional.of("TLS handshake failed");
-            case 13 -> Optional.of("invalid response");
-            case 17 -> Optional.of("unexpected status code");
+            case L4_TIMEOUT, L7_TIMEOUT -> Optional.of("timed out");
+            case L4_CONNECTION_FAILED -> Optional.of("connection failed");
+            case L6_TIMEOUT -> Optional.of("TLS handshake timed out");
+            case L6_INVALID_RESPONSE -> Optional.of("TLS handshake failed");
+            case L7_INVALID_RESPONSE -> Optional.of("invalid response");
+            case L7_WRONG_STATUS -> Optional.of("unexpected status code");
             default -> Optional.empty();
         };
     }
 
     /** Returns whether the last health check failed to open a TCP connection. */
     public boolean isUnreachable() {
-        return checkStatus == CONNECTION_TIMED_OUT || checkStatus == CONNECTION_FAILED;
+        return checkStatus == L4_TIMEOUT || checkStatus == L4_CONNECTION_FAILED;
     }
 
     /** Returns whether the server is down because a connection failed, as opposed to timing out. */
     public boolean isDownWithFailedConnection() {
-        return isInService() && !isUp() && checkStatus == CONNECTION_FAILED;
+        return isInService() && !isUp() && checkStatus == L4_CONNECTION_FAILED;
     }
 
     /**
@@ -183,7 +202,7 @@ public record Slot(
     }
 
     public boolean isUp() {
-        return operational != 0;
+        return operational != STOPPED;
     }
 
     /**

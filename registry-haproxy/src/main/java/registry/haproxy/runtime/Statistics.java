@@ -15,6 +15,8 @@ import registry.haproxy.runtime.RuntimeApi.Session;
  * guide.
  */
 public final class Statistics {
+    static final int ALL_IDS = -1;
+
     private static final int FRONTENDS = 1;
     static final int BACKENDS = 2;
     static final int SERVERS = 4;
@@ -30,7 +32,7 @@ public final class Statistics {
      */
     public static List<String> closedFrontends(Session session) throws IOException {
         List<String> closed = new ArrayList<>();
-        for (Map<String, String> row : rows(session, "-1 " + FRONTENDS + " -1")) {
+        for (Map<String, String> row : rows(session, ALL_IDS, FRONTENDS, "")) {
             String name = row.getOrDefault("pxname", "");
             String status = row.getOrDefault("status", "");
             long limit = count(row, "slim");
@@ -46,7 +48,7 @@ public final class Statistics {
     /** Returns the names of a backend's servers that have connections. */
     static Set<String> connected(Session session, int backendId) throws IOException {
         Set<String> servers = new HashSet<>();
-        for (Map<String, String> row : rows(session, backendId + " " + SERVERS + " -1")) {
+        for (Map<String, String> row : rows(session, backendId, SERVERS, "")) {
             if (count(row, "scur") > 0) {
                 servers.add(row.getOrDefault("svname", ""));
             }
@@ -58,11 +60,13 @@ public final class Statistics {
      * Returns the rows of {@code show stat} as maps from column name to value. There can be thousands of rows with
      * about a hundred columns each, so rows are parsed lazily and contain only {@link #COLUMNS}.
      *
-     * @param arguments the proxy ID, a bit mask of {@link #FRONTENDS}, {@link #BACKENDS} and {@link #SERVERS}, the
-     *     server ID, and any options. An ID of -1 selects all.
+     * @param proxyId the ID of a frontend or backend, or {@link #ALL_IDS}
+     * @param types a bit mask of {@link #FRONTENDS}, {@link #BACKENDS} and {@link #SERVERS}
+     * @param options further arguments, each preceded by a space
      */
-    static Iterable<Map<String, String>> rows(Session session, String arguments) throws IOException {
-        String reply = session.send("show stat " + arguments);
+    static Iterable<Map<String, String>> rows(Session session, int proxyId, int types, String options)
+            throws IOException {
+        String reply = session.send("show stat " + proxyId + " " + types + " " + ALL_IDS + options);
         String[] columns =
                 reply.lines().findFirst().orElse("").replaceFirst("^# ", "").split(",");
         int[] selected = IntStream.range(0, columns.length)

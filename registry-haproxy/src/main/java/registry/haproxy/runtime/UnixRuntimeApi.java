@@ -47,6 +47,11 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
         }
     }
 
+    /** Returns whether a command failed because HAProxy accepted it but did not reply in time. */
+    static boolean isReadTimeout(IOException error) {
+        return error.getCause() instanceof SocketTimeoutException;
+    }
+
     private UnixSocket open() throws IOException {
         var connection = new UnixSocket(socket);
         connection.setSoTimeout((int) timeout.toMillis());

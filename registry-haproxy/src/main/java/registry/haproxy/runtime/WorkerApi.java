@@ -2,7 +2,6 @@ package registry.haproxy.runtime;
 
 import java.io.IOException;
 import java.net.ConnectException;
-import java.net.SocketTimeoutException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
@@ -63,7 +62,7 @@ public final class WorkerApi implements RuntimeApi {
             usesMasterSocket = false;
             return session;
         } catch (IOException e) {
-            if (e.getCause() instanceof SocketTimeoutException) {
+            if (UnixRuntimeApi.isReadTimeout(e)) {
                 throw e;
             }
             try {
