@@ -82,7 +82,9 @@ public final class ReportPublisher implements AutoCloseable {
     private @Nullable String node;
 
     private long renewedAt;
-    private JsonNode published = Json.mapper().createObjectNode();
+
+    /** The report that was last written, or null if the next one must be written even if it is unchanged. */
+    private @Nullable JsonNode published;
 
     private byte[] written = {};
     private long publishedAt;
@@ -126,6 +128,10 @@ public final class ReportPublisher implements AutoCloseable {
                 loggedErrors = List.of();
                 return true;
             } catch (IOException | UncheckedIOException e) {
+                if (e instanceof NotFoundException) {
+                    // The session has expired, so the next attempt creates another.
+                    session = null;
+                }
                 String hint = e instanceof DeniedException ? PERMISSION_HINT : "";
                 String error = LogSanitizer.of(agent.agent() + ": " + e.getMessage(), MAX_ERROR_LENGTH);
                 errors.add('"' + error + '"' + hint);
@@ -149,13 +155,13 @@ public final class ReportPublisher implements AutoCloseable {
                         .node();
             }
             renewedAt = now;
-            published = Json.mapper().createObjectNode();
+            published = null;
         } else if (now - renewedAt >= RENEW_INTERVAL_NANOS) {
             put(agent, "/v1/session/renew/" + session, new byte[0]);
             renewedAt = now;
             if (!Arrays.equals(agent.get(key() + "?raw", REQUEST_TIMEOUT).body(), written)) {
                 // Publish again, because a snapshot restore may have brought back an older report.
-                published = Json.mapper().createObjectNode();
+                published = null;
             }
         }
         HaproxyReport latest = report.get();
@@ -235,19 +241,28 @@ public final class ReportPublisher implements AutoCloseable {
                 .orElseThrow(() -> new IOException("empty response from " + path));
     }
 
-    private byte[] put(RegistryClient agent, String path, byte[] body) throws IOException, InterruptedException {
+    private static byte[] put(RegistryClient agent, String path, byte[] body) throws IOException, InterruptedException {
         RegistryClient.Response response = agent.put(path, body, REQUEST_TIMEOUT);
         if (!response.isOk()) {
-            session = response.status() == 404 ? null : session;
             String error =
                     "status " + response.status() + ": " + response.text().strip();
-            throw response.status() == 403 ? new DeniedException(error) : new IOException(error);
+            throw switch (response.status()) {
+                case 403 -> new DeniedException(error);
+                case 404 -> new NotFoundException(error);
+                default -> new IOException(error);
+            };
         }
         return response.body();
     }
 
     private static final class DeniedException extends IOException {
         DeniedException(String message) {
+            super(message);
+        }
+    }
+
+    private static final class NotFoundException extends IOException {
+        NotFoundException(String message) {
             super(message);
         }
     }
