@@ -313,7 +313,7 @@ public final class DesiredState {
     /**
      * Returns the cache entry for the service. If there is no entry, or the entry was created for a different query,
      * this method returns a new, empty entry. The new entry does not replace the stored one, because the caller may be
-     * using an outdated configuration.
+     * using an outdated configuration. In either case, {@code service} becomes the configuration of the returned entry.
      */
     @GuardedBy("this")
     @SuppressWarnings("ReferenceEquality")

@@ -180,7 +180,7 @@ public final class ConfigReader {
         ArrayNode expanded = MAPPER.createArrayNode().add(service);
         String backup = service.path("backup").textValue();
         String key = service.get("key").textValue();
-        String standby = key + (key.contains(":") ? ":" : "-") + backup;
+        String standby = key + (PublishRule.isPublished(key) ? ":" : "-") + backup;
         if (backup != null && !keys.contains(backup)) {
             expanded.add(service.deepCopy().put("key", standby).put("datacenter", backup));
             ((ObjectNode) expanded.get(1)).remove(List.of("backup", "bind", "tls", "route", "frontend"));

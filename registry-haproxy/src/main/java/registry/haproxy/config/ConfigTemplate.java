@@ -4,7 +4,9 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
@@ -24,7 +26,8 @@ import org.jspecify.annotations.Nullable;
  *     and newlines.
  */
 public record ConfigTemplate(String text) {
-    private static final Pattern DIRECTIVE = Pattern.compile("\\s*@([a-z]+)(?:\\s+([^\\s#]+))?\\s*(?:#.*)?");
+    private static final Pattern DIRECTIVE =
+            Pattern.compile("\\s*@(?<word>[a-z]+)(?:\\s+(?<key>[^\\s#]+))?\\s*(?:#.*)?");
     private static final Pattern SECTION =
             Pattern.compile("^\\s*(global|defaults|frontend|backend|listen|peers|resolvers|userlist|mailers|program"
                     + "|cache|ring|http-errors|fcgi-app|log-forward|log-profile|crt-store|traces|acme)"
@@ -38,9 +41,33 @@ public record ConfigTemplate(String text) {
     /** The character to which a byte that is not valid UTF-8 has been decoded. */
     private static final String INVALID_BYTE = "\ufffd";
 
+    /** The word of a directive. Only {@link #withInternalSections} adds the last two. */
+    public enum Directive {
+        GLOBAL,
+        DEFAULTS,
+        FRONTENDS,
+        BACKEND,
+        SERVERS,
+        ISOLATED,
+        INTERNAL
+    }
+
+    /** A line with a directive and its argument, which is the key of a service. */
+    private record DirectiveLine(
+            Directive directive, @Nullable String key) {
+        /** Parses a line of a valid template. */
+        static Optional<DirectiveLine> parse(String line) {
+            Matcher match = DIRECTIVE.matcher(line);
+            return match.matches()
+                    ? Optional.of(new DirectiveLine(
+                            Directive.valueOf(match.group("word").toUpperCase(Locale.ROOT)), match.group("key")))
+                    : Optional.empty();
+        }
+    }
+
     /** A function that returns the lines that replace a template directive. */
     public interface DirectiveExpander {
-        String expand(String word, @Nullable String key);
+        String expand(Directive directive, @Nullable String key);
     }
 
     /**
@@ -67,12 +94,12 @@ public record ConfigTemplate(String text) {
             }
             Matcher directive = DIRECTIVE.matcher(line);
             if (directive.matches()) {
-                String problem =
-                        validateDirective(directive.group(1), directive.group(2), sections.get(lineNumber - 1));
+                String problem = validateDirective(
+                        directive.group("word"), directive.group("key"), sections.get(lineNumber - 1));
                 if (problem != null) {
                     problems.add(location + problem);
                 }
-                global |= directive.group(1).equals("global");
+                global |= directive.group("word").equals("global");
             }
             String name = sections.get(lineNumber - 1).replaceFirst(".* ", "");
             if (line.matches("\\s*server\\s+srv\\d+\\s.*") && hasServersDirective(text, name)) {
@@ -162,7 +189,7 @@ public record ConfigTemplate(String text) {
     public ConfigTemplate withServices(Collection<String> services) {
         Set<String> placed = serviceDirectives().keySet();
         var extended = new StringBuilder(text);
-        if (directives(text).noneMatch(directive -> directive.group(1).equals("frontends"))) {
+        if (directives().noneMatch(line -> line.directive() == Directive.FRONTENDS)) {
             extended.append("\n@frontends");
         }
         services.stream()
@@ -198,25 +225,23 @@ public record ConfigTemplate(String text) {
         return text.lines().filter(line -> line.strip().startsWith(prefix)).count();
     }
 
-    /**
-     * Returns a map from the key of each service in the template to the directive that refers to it. The value is
-     * {@code backend} for {@code @backend KEY}, and {@code servers} for {@code @servers KEY}.
-     */
-    public Map<String, String> serviceDirectives() {
-        Map<String, String> directives = new TreeMap<>();
-        directives(text)
-                .filter(directive -> directive.group(1).matches("backend|servers"))
-                .forEach(directive -> directives.put(directive.group(2), directive.group(1)));
+    /** Returns the {@code @backend} or {@code @servers} directive of each service in the template, by key. */
+    public Map<String, Directive> serviceDirectives() {
+        Map<String, Directive> directives = new TreeMap<>();
+        directives().filter(line -> line.key() != null).forEach(line -> directives.put(line.key(), line.directive()));
         return directives;
     }
 
-    private static boolean hasServersDirective(String text, String key) {
-        return directives(text)
-                .anyMatch(directive -> directive.group(1).equals("servers") && key.equals(directive.group(2)));
+    private Stream<DirectiveLine> directives() {
+        return text.lines().flatMap(line -> DirectiveLine.parse(line).stream());
     }
 
-    private static Stream<Matcher> directives(String text) {
-        return text.lines().map(DIRECTIVE::matcher).filter(Matcher::matches);
+    /** Searches a text that has not been validated yet. */
+    private static boolean hasServersDirective(String text, String key) {
+        return text.lines()
+                .map(DIRECTIVE::matcher)
+                .filter(Matcher::matches)
+                .anyMatch(match -> match.group("word").equals("servers") && key.equals(match.group("key")));
     }
 
     /** Returns the lines of all global sections. */
@@ -231,14 +256,11 @@ public record ConfigTemplate(String text) {
 
     public String render(DirectiveExpander expander) {
         var out = new StringBuilder();
-        text.lines().forEach(line -> {
-            Matcher directive = DIRECTIVE.matcher(line);
-            if (directive.matches()) {
-                out.append(expander.expand(directive.group(1), directive.group(2)));
-            } else {
-                out.append(line).append('\n');
-            }
-        });
+        for (String line : text.lines().toList()) {
+            out.append(DirectiveLine.parse(line)
+                    .map(found -> expander.expand(found.directive(), found.key()))
+                    .orElse(line + "\n"));
+        }
         return out.toString();
     }
 }

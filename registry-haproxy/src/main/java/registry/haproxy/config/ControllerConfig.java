@@ -236,6 +236,11 @@ public record ControllerConfig(
             return selector.service();
         }
 
+        /** Returns the name of the frontend that is generated for the service's own {@code bind}. */
+        public String frontendName() {
+            return key + ":in";
+        }
+
         /** Returns a copy with another key. */
         public ServiceConfig withKey(String newKey) {
             return new ServiceConfig(

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import registry.api.AnyDatacenter;
+import registry.haproxy.config.ConfigTemplate.Directive;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 
 /**
@@ -27,11 +28,7 @@ final class IneffectiveSettings {
     private final Section root;
     private final ControllerConfig config;
 
-    /**
-     * A map from each service key in the template to the name of the directive that uses the key, either
-     * {@code backend} or {@code servers}.
-     */
-    private final Map<String, String> serviceDirectives;
+    private final Map<String, Directive> serviceDirectives;
 
     /**
      * The text of each {@code backend} and {@code listen} section in the template, by section name. Each value starts
@@ -154,7 +151,7 @@ final class IneffectiveSettings {
      */
     private void checkBackend(Section service, @Nullable String key) {
         String lines;
-        if (key != null && "servers".equals(serviceDirectives.get(key))) {
+        if (key != null && serviceDirectives.get(key) == Directive.SERVERS) {
             lines = templateSections.getOrDefault(key, "");
             checkTemplateSection(service, BackendSection.of(lines));
         } else {

@@ -68,7 +68,7 @@ public final class PublishedServices implements Runnable {
      */
     public record Match(String rule, String service) {
         String backend() {
-            return rule + ":" + service;
+            return PublishRule.backend(rule, service);
         }
     }
 
@@ -132,9 +132,9 @@ public final class PublishedServices implements Runnable {
         this.agents = agents;
         this.onChange = onChange;
         for (String key : desired.keys()) {
-            String name = key.substring(key.lastIndexOf(':') + 1);
             for (PublishRule rule : baseConfig.publish()) {
-                if (rule.backend(name).equals(key)
+                String name = rule.serviceOf(key).orElse(null);
+                if (name != null
                         && desired.view(rule.services(name, Set.of()).getFirst())
                                 .isKnown()) {
                     listed.add(new Match(rule.name(), name));

@@ -90,6 +90,9 @@ public final class Reconciler implements AutoCloseable {
     /** The time at which each command that keeps failing causes a reload. */
     private final Map<String, Long> reloadDueAt = new HashMap<>();
 
+    /** The backend of each watched service that is one of the {@link HeldSelectors}, by watch key. */
+    private final Map<String, String> heldBackends = new HashMap<>();
+
     private volatile ControllerConfig latestConfig;
     private ConfigRenderer renderer;
     private long configuredAt;
@@ -190,11 +193,13 @@ public final class Reconciler implements AutoCloseable {
     private void watchServices(ControllerConfig config, boolean isNew) {
         Map<String, ServiceConfig> all = new LinkedHashMap<>();
         config.services().forEach(service -> all.put(service.key(), service));
+        heldBackends.clear();
         for (Structure structure : reload.known().toList()) {
             structure.services().forEach(service -> all.putIfAbsent(service.key(), service));
             for (ServiceConfig held : HeldSelectors.of(structure, config.services())) {
                 String key = HeldSelectors.watchKey(structure, held.key());
                 all.put(key, held.withKey(key));
+                heldBackends.put(key, held.key());
             }
         }
         List<ServiceConfig> services = List.copyOf(all.values());
@@ -257,7 +262,8 @@ public final class Reconciler implements AutoCloseable {
      */
     private void forgetDeadInstances(Worker worker) {
         for (ServiceConfig service : watched) {
-            for (Slot slot : worker.allServers().getOrDefault(HeldSelectors.backendKey(service.key()), List.of())) {
+            String backend = heldBackends.getOrDefault(service.key(), service.key());
+            for (Slot slot : worker.allServers().getOrDefault(backend, List.of())) {
                 if (slot.isDownWithFailedConnection()
                         && slot.isManaged()
                         && desired.recordFailedConnection(service, slot.endpoint())) {

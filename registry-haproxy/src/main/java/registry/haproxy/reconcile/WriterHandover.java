@@ -8,6 +8,7 @@ import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.Slot;
@@ -28,8 +29,9 @@ import registry.haproxy.runtime.SlotChange;
  * <p>Each step is derived from HAProxy's state, so a handover continues after a restart.
  */
 final class WriterHandover {
-    /** A row of {@code show sess}: the ID, frontend, backend and server of a stream. */
-    private static final Pattern STREAM = Pattern.compile("(?m)^(0x[0-9a-f]+): .* fe=(\\S+) be=(\\S+) srv=(\\S+) ");
+    /** A row of {@code show sess}. */
+    private static final Pattern STREAM = Pattern.compile(
+            "(?m)^(?<id>0x[0-9a-f]+): .* fe=(?<frontend>\\S+) be=(?<backend>\\S+) srv=(?<server>\\S+) ");
 
     private WriterHandover() {}
 
@@ -60,8 +62,7 @@ final class WriterHandover {
         List<SlotChange> changes = new ArrayList<>();
         for (SlotPlan plan : plans) {
             if (isPending(plan)) {
-                boolean oldWorkersAreDone =
-                        master == null || closeInOldWorkers(plan.service().key(), current, master);
+                boolean oldWorkersAreDone = master == null || closeInOldWorkers(plan.service(), current, master);
                 if (oldWorkersAreDone && plan.removals().isEmpty()) {
                     changes.addAll(plan.additions());
                 }
@@ -74,12 +75,13 @@ final class WriterHandover {
      * Closes the backend's connections in all old workers. Returns true if there were none to close and no reload is in
      * progress.
      */
-    private static boolean closeInOldWorkers(String backend, Session current, MasterCli master) throws IOException {
+    private static boolean closeInOldWorkers(ServiceConfig service, Session current, MasterCli master)
+            throws IOException {
         MasterCli.Processes processes = master.processes();
         long currentPid = current.info("Pid");
         List<String> closed = new ArrayList<>();
         master.forEachWorker(processes.oldExcept(currentPid), (_, worker) -> {
-            for (String stream : streams(worker, backend)) {
+            for (String stream : streams(worker, service)) {
                 worker.send("shutdown session " + stream);
                 closed.add(stream);
             }
@@ -90,7 +92,8 @@ final class WriterHandover {
     /**
      * Returns the IDs of the service's streams that are assigned to one of the backend's servers or have no server yet.
      */
-    private static List<String> streams(Session worker, String backend) throws IOException {
+    private static List<String> streams(Session worker, ServiceConfig service) throws IOException {
+        String backend = service.key();
         // Send "show servers state" first, because Slot.parse throws an exception if the reply is
         // an error. An error reply to "show sess" would be mistaken for an empty list of streams.
         Set<String> servers = Slot.parse(worker.send("show servers state")).getOrDefault(backend, List.of()).stream()
@@ -99,9 +102,12 @@ final class WriterHandover {
         List<String> streams = new ArrayList<>();
         for (MatchResult row :
                 STREAM.matcher(worker.send("show sess")).results().toList()) {
-            boolean isOfService = row.group(3).equals(backend) || row.group(2).equals(backend + ":in");
-            if (isOfService && (servers.contains(row.group(4)) || row.group(4).equals("<none>"))) {
-                streams.add(row.group(1));
+            boolean isOfService = row.group("backend").equals(backend)
+                    || row.group("frontend").equals(service.frontendName());
+            if (isOfService
+                    && (servers.contains(row.group("server"))
+                            || row.group("server").equals("<none>"))) {
+                streams.add(row.group("id"));
             }
         }
         return streams;

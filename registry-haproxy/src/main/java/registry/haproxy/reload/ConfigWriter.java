@@ -199,7 +199,7 @@ public final class ConfigWriter implements AutoCloseable {
     }
 
     private static void deleteOldStateFiles(Structure structure, Path newest) throws IOException {
-        Pattern names = Pattern.compile(Pattern.quote(structure.stateFile()) + "\\.[0-9a-f]{12}(\\.start)?");
+        Pattern names = structure.stateFilePattern();
         List<Path> old;
         try (Stream<Path> files = Files.list(Objects.requireNonNull(newest.getParent()))) {
             old = files.filter(file -> names.matcher(file.toString()).matches())

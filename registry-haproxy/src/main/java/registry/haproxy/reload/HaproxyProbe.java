@@ -106,7 +106,8 @@ public final class HaproxyProbe {
     }
 
     /**
-     * Queries the worker and the master.
+     * Queries the worker and the master, and updates what {@link #worker}, {@link #version}, {@link #outage} and
+     * {@link #masterProblem} return.
      *
      * @param correction applied to the worker's snapshot before it is stored or returned
      */

@@ -39,11 +39,9 @@ import registry.haproxy.runtime.Worker;
 public final class OldWorkers {
     private static final Logger log = LoggerFactory.getLogger(OldWorkers.class);
 
-    /**
-     * Matches a row of {@code show sess} whose session has been assigned a server. The groups are the session ID, the
-     * backend name and the server name.
-     */
-    private static final Pattern SESSION = Pattern.compile("(?m)^(0x[0-9a-f]+): .* be=(\\S+) srv=([^<\\s]\\S*) ");
+    /** A row of {@code show sess} whose session has been assigned a server. */
+    private static final Pattern SESSION =
+            Pattern.compile("(?m)^(?<id>0x[0-9a-f]+): .* be=(?<backend>\\S+) srv=(?<server>[^<\\s]\\S*) ");
 
     private record Server(String backend, Endpoint endpoint) {}
 
@@ -184,8 +182,8 @@ public final class OldWorkers {
         log.info("closing connections in old worker: pid={} servers={}", pid, names);
         for (MatchResult session :
                 SESSION.matcher(worker.send("show sess")).results().toList()) {
-            if (names.contains(session.group(2) + "/" + session.group(3))) {
-                worker.send("shutdown session " + session.group(1));
+            if (names.contains(session.group("backend") + "/" + session.group("server"))) {
+                worker.send("shutdown session " + session.group("id"));
             }
         }
     }

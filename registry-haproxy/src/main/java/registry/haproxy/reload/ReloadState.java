@@ -60,13 +60,17 @@ public final class ReloadState {
     /** A reload that was requested but is not yet confirmed. */
     private record Loading(long version, int failedBefore, long sentAt, int attempts) implements Phase {}
 
-    /**
-     * A structure that is not retried before {@code retryAt}.
-     *
-     * @param version the rejected version, or 0 for all versions. A failed load rejects all, because its cause, such as
-     *     a port in use, would affect the others too.
-     */
-    public record Rejection(long version, String reason, Duration retryDelay, long retryAt) {}
+    /** A failure after which a structure is not tried again before {@code retryAt}. */
+    public sealed interface Rejection {
+        String reason();
+
+        long retryAt();
+    }
+
+    private record RejectedVersion(long version, String reason, long retryAt) implements Rejection {}
+
+    /** A failed load. It rejects all versions, because its cause, such as a port in use, would affect them too. */
+    private record FailedLoad(String reason, Duration retryDelay, long retryAt) implements Rejection {}
 
     private final Path file;
     private Phase phase = new Idle();
@@ -169,11 +173,11 @@ public final class ReloadState {
         return next;
     }
 
-    /** Returns a state in which the rejection has HAProxy's explanation appended. */
+    /** Returns a state in which the rejection of a failed load has HAProxy's explanation appended. */
     public ReloadState explained(String cause) {
         ReloadState next = copy();
-        Rejection last = Objects.requireNonNull(rejection);
-        next.rejection = new Rejection(last.version(), last.reason() + ": " + cause, last.retryDelay(), last.retryAt());
+        var last = (FailedLoad) Objects.requireNonNull(rejection);
+        next.rejection = new FailedLoad(last.reason() + ": " + cause, last.retryDelay(), last.retryAt());
         return next;
     }
 
@@ -205,13 +209,13 @@ public final class ReloadState {
         known().filter(each -> !HeldSelectors.of(each, wanted.services()).isEmpty())
                 .forEach(each -> obsolete.add(each.version()));
         for (long version : List.of(seen.loadedVersion(), onDisk == null ? 0 : onDisk.version())) {
-            if (!obsolete.contains(version) && Structure.isSame(version, wanted.version())) {
+            if (!obsolete.contains(version) && Structure.hasSameHash(version, wanted.version())) {
                 return version;
             }
         }
-        long version = Structure.isSame(obsoleteVersion, wanted.version()) ? obsoleteVersion : wanted.version();
+        long version = Structure.hasSameHash(obsoleteVersion, wanted.version()) ? obsoleteVersion : wanted.version();
         while (obsolete.contains(version)) {
-            version = wanted.version() | ((version + 1) & 0xff);
+            version = Structure.nextRevision(version);
         }
         return version;
     }
@@ -249,7 +253,7 @@ public final class ReloadState {
             phase = new Validating(version);
             action = Action.VALIDATE;
         } else if (seen.validation() != null && seen.validation().error() != null) {
-            reject(version, seen.validation().error(), MIN_RETRY_DELAY, now);
+            reject(version, seen.validation().error(), now);
         } else if (seen.validation() != null) {
             phase = new Validated(version);
             load(wanted, seen, now);
@@ -266,7 +270,7 @@ public final class ReloadState {
             if (seen.written().version() == wanted.version()) {
                 String reason =
                         "reload HAProxy manually to apply %s, or set haproxy.master_socket to enable automatic reloads";
-                reject(wanted.version(), reason.formatted(file), MIN_RETRY_DELAY, now);
+                reject(wanted.version(), reason.formatted(file), now);
             }
         } else if (processes != null
                 && !processes.isReplacing(worker.pid())
@@ -301,7 +305,9 @@ public final class ReloadState {
             lastReloadAt = now;
         } else if (processes != null && hasFailed(processes, load, age)) {
             onDisk = running;
-            reject(0, "HAProxy could not load the configuration", nextBackoffDelay(), now);
+            phase = new Idle();
+            Duration delay = nextBackoffDelay();
+            rejection = new FailedLoad("HAProxy could not load the configuration", delay, now + delay.toNanos());
             action = Action.EXPLAIN_FAILURE;
         } else if (age < (isBusy ? LOAD_TIMEOUT : RELOAD_TIMEOUT).toNanos()) {
             return;
@@ -313,7 +319,7 @@ public final class ReloadState {
                     + "master responds on haproxy.master_socket and that HAProxy is "
                     + "started with -f for this file. In a container, mount the file's "
                     + "directory instead of the file itself";
-            reject(load.version(), reason.formatted(file), MIN_RETRY_DELAY, now);
+            reject(load.version(), reason.formatted(file), now);
         }
     }
 
@@ -333,26 +339,28 @@ public final class ReloadState {
      * connections on its other ports during that time.
      */
     private Duration nextBackoffDelay() {
-        if (rejection == null || rejection.version() != 0) {
+        if (!(rejection instanceof FailedLoad last)) {
             return MIN_RETRY_DELAY;
         }
-        Duration doubled = rejection.retryDelay().multipliedBy(2);
+        Duration doubled = last.retryDelay().multipliedBy(2);
         return doubled.compareTo(MAX_RETRY_DELAY) < 0 ? doubled : MAX_RETRY_DELAY;
     }
 
-    private void reject(long version, String reason, Duration retryDelay, long now) {
+    private void reject(long version, String reason, long now) {
         phase = new Idle();
-        rejection = new Rejection(version, reason, retryDelay, now + retryDelay.toNanos());
+        rejection = new RejectedVersion(version, reason, now + MIN_RETRY_DELAY.toNanos());
     }
 
     /** Such a failure is retried only by a reload. At a start, it would leave HAProxy down. */
     private boolean hasLoadFailed() {
-        return rejection != null && rejection.version() == 0;
+        return rejection instanceof FailedLoad;
     }
 
     private boolean isRejected(long version, long now) {
-        return rejection != null
-                && (rejection.version() == 0 || rejection.version() == version)
-                && now - rejection.retryAt() < 0;
+        return switch (rejection) {
+            case null -> false;
+            case FailedLoad failed -> now - failed.retryAt() < 0;
+            case RejectedVersion rejected -> rejected.version() == version && now - rejected.retryAt() < 0;
+        };
     }
 }

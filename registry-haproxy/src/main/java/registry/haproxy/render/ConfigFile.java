@@ -37,7 +37,7 @@ import registry.haproxy.runtime.WorkerApi;
  * <ul>
  *   <li>{@code .orig} is the user's file from before the controller first replaced it.
  *   <li>{@code .good} is the previous file, saved before each change that requires a reload. It is restored if the
- *       reload fails.
+ *       reload fails and the controller does not know the running structure.
  *   <li>{@code .edited} is the last file that was edited between two writes of one controller process.
  * </ul>
  *

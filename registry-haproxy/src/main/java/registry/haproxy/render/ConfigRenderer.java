@@ -19,6 +19,7 @@ import registry.common.util.Sha256;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.ConfigTemplate;
+import registry.haproxy.config.ConfigTemplate.Directive;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.CheckType;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
@@ -41,6 +42,9 @@ public final class ConfigRenderer {
      * percentage is relative to this value.
      */
     static final int AGENT_WEIGHT = 100;
+
+    /** The first server option of a backend with an {@code agent-check}; see {@link Backend#hasAgentWeight}. */
+    static final String AGENT_WEIGHT_OPTION = " weight " + AGENT_WEIGHT;
 
     private static final int RESERVE_ID = Structure.MAX_SLOTS + 1;
 
@@ -89,11 +93,11 @@ public final class ConfigRenderer {
         this.otherFiles = ConfigFile.readOtherFiles(config.haproxy());
         this.global = new GlobalSection(config.haproxy(), template, otherFiles);
         Map<String, String> settings = ConfigTemplate.settings(otherFiles + template.render(this::userLines));
-        Map<String, String> directives = template.serviceDirectives();
+        Map<String, Directive> directives = template.serviceDirectives();
         Set<String> generated = new HashSet<>();
         services.forEach((key, service) -> {
             var section = BackendSection.of(settings.getOrDefault(key, ""));
-            boolean isGenerated = "backend".equals(directives.get(key));
+            boolean isGenerated = directives.get(key) == Directive.BACKEND;
             sections.put(key, section);
             checks.put(key, CheckPolicy.of(service, section, isGenerated));
             // The two directives are mode and balance. "balance hash" takes any expression.
@@ -109,19 +113,19 @@ public final class ConfigRenderer {
     }
 
     /** Returns the lines that the user's settings contribute at a template directive. */
-    private String userLines(String word, @Nullable String key) {
+    private String userLines(Directive directive, @Nullable String key) {
         var out = new ConfigLines();
-        switch (word) {
-            case "defaults" -> out.addAll(config.haproxy().generated().defaults());
+        switch (directive) {
+            case DEFAULTS -> out.addAll(config.haproxy().generated().defaults());
             // This section only serves to find out which defaults the frontends inherit.
-            case "frontends" -> out.section("listen " + FRONTENDS);
-            case "backend" -> {
+            case FRONTENDS -> out.section("listen " + FRONTENDS);
+            case BACKEND -> {
                 backendHeader(out, service(key));
                 out.addAll(service(key).backend());
                 out.add(BackendSection.SERVERS);
             }
-            case "servers" -> out.add(BackendSection.SERVERS);
-            default -> {}
+            case SERVERS -> out.add(BackendSection.SERVERS);
+            case GLOBAL, ISOLATED, INTERNAL -> {}
         }
         return out.toString();
     }
@@ -168,7 +172,7 @@ public final class ConfigRenderer {
 
     /**
      * Returns the structure with the given number of slots for each service, by key. A service that is missing gets one
-     * slot. The version is stable across restarts, and its low byte is 0.
+     * slot. The version is stable across restarts, and its revision is 0.
      */
     public Structure structure(Map<String, Integer> slots) {
         if (cached != null && slots.equals(cachedSlots)) {
@@ -185,7 +189,7 @@ public final class ConfigRenderer {
         String hash = Sha256.hex(hashed.toString().getBytes(StandardCharsets.UTF_8), 5);
         cachedSlots = slots;
         cached = new Structure(
-                Math.max(1, Long.parseLong(hash, 16)) << 8,
+                Structure.firstRevision(Long.parseLong(hash, 16)),
                 text,
                 backends,
                 RouteMaps.of(config),
@@ -224,7 +228,7 @@ public final class ConfigRenderer {
         // does not wait for the check to fail.
         boolean observes = (service.failover().standby() != null || hasReserve(service))
                 && service.check().type() != CheckType.NONE;
-        return (BackendSection.enables(userOptions, "agent-check") ? " weight " + AGENT_WEIGHT : "")
+        return (BackendSection.enables(userOptions, "agent-check") ? AGENT_WEIGHT_OPTION : "")
                 + (hasKey ? " hash-key addr-port" : "")
                 + check(service).serverOptions()
                 + (observes ? " observe layer4 error-limit 1 on-error mark-down" : "")
@@ -253,15 +257,15 @@ public final class ConfigRenderer {
     }
 
     /** Returns the lines that replace a template directive. */
-    private String expand(String word, @Nullable String key) {
+    private String expand(Directive directive, @Nullable String key) {
         var out = new ConfigLines();
-        switch (word) {
-            case "global" -> global.render(out);
-            case "defaults" -> defaults(out);
-            case "frontends" -> frontends.render(out);
-            case "isolated", "internal" -> standbyFrontends(out, word.equals("isolated"));
-            case "backend" -> backend(out, service(key));
-            default -> {
+        switch (directive) {
+            case GLOBAL -> global.render(out);
+            case DEFAULTS -> defaults(out);
+            case FRONTENDS -> frontends.render(out);
+            case ISOLATED, INTERNAL -> standbyFrontends(out, directive == Directive.ISOLATED);
+            case BACKEND -> backend(out, service(key));
+            case SERVERS -> {
                 out.addAll(check(service(key)).directives());
                 servers(out, service(key));
             }

@@ -104,7 +104,7 @@ final class Frontends {
                 dedicated.put(
                         key,
                         frontend(
-                                key + ":in",
+                                each.frontendName(),
                                 each.mode(),
                                 each.listener().bind(),
                                 each.listener().tls(),

@@ -43,12 +43,6 @@ public final class HeldSelectors {
         return key + "@" + structure.version();
     }
 
-    /** Returns the key of the backend to which a watched service belongs, whether or not its selector is held. */
-    public static String backendKey(String watchKey) {
-        int version = watchKey.indexOf('@');
-        return version < 0 ? watchKey : watchKey.substring(0, version);
-    }
-
     private boolean changesSelector(ServiceConfig old) {
         ServiceConfig next = after.get(old.key());
         return next != null

@@ -5,6 +5,7 @@ import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.ControllerConfig.CheckType;
 import registry.haproxy.config.ControllerConfig.ServerTls;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.runtime.Slot;
 
 /** The formatting of {@code server} lines and their options. */
 final class ServerLine {
@@ -23,7 +24,7 @@ final class ServerLine {
     }
 
     private static String of(int number, Endpoint endpoint, int weight) {
-        return "server srv" + number + " " + endpoint + " id " + number + " weight " + weight;
+        return "server " + Slot.nameOf(number) + " " + endpoint + " id " + number + " weight " + weight;
     }
 
     /** Returns the TLS options and the {@code server_options}, each preceded by a space. */

@@ -27,7 +27,6 @@ public final class ServerStates {
             srv_fqdn srv_port srvrecord
             """;
 
-    private static final int RUNNING = 2;
     private static final int CHECK_CONFIGURED_AND_ENABLED = 0x06;
 
     private ServerStates() {}
@@ -116,14 +115,14 @@ public final class ServerStates {
                 weight = slot.weight();
             }
         }
-        int state = slot == null ? 0 : slot.operational();
+        int state = slot == null ? Slot.STOPPED : slot.operational();
         if (structure.forbidsWarnings()) {
             // HAProxy logs a warning for any saved state other than running or maintenance, and zero-warning makes that
             // warning fatal. A server that is down is therefore saved in the maintenance state. The reconciler later
             // puts it back into service in the same way as a new server, provided that its agent check is disabled.
-            admin = state == 0 ? Slot.FORCED_MAINTENANCE : 0;
-            agent = state == 0 ? Slot.AGENT_CONFIGURED : agent;
-            state = RUNNING;
+            admin = state == Slot.STOPPED ? Slot.FORCED_MAINTENANCE : 0;
+            agent = state == Slot.STOPPED ? Slot.AGENT_CONFIGURED : agent;
+            state = Slot.RUNNING;
         }
         // HAProxy ignores all check results of a server whose saved check status is 0.
         int checkStatus = Math.max(Slot.UNCHECKED, slot == null ? 0 : slot.checkStatus());
@@ -131,7 +130,7 @@ public final class ServerStates {
             slot == null ? 0 : slot.backendId(),
             backend.service().key(),
             number,
-            "srv" + number,
+            Slot.nameOf(number),
             instance.endpoint().addressText(),
             state,
             admin,
@@ -142,17 +141,19 @@ public final class ServerStates {
             // 0, the slow start could appear to begin in the future, and HAProxy would end it.
             slot != null && slot.isWarmingUp() ? Math.max(1, slot.sinceChange()) : 0,
             checkStatus,
-            // These two fields are the check result and the health counter. HAProxy derives both
-            // from the server's state.
-            "0 0",
+            // HAProxy derives the next two fields from the server's state.
+            0, // srv_check_result
+            0, // srv_check_health
             CHECK_CONFIGURED_AND_ENABLED,
             agent,
-            "0 1 -",
+            0, // bk_f_forced_id
+            1, // srv_f_forced_id
+            "-", // srv_fqdn
             instance.endpoint().port()
         };
         for (Object field : fields) {
             out.append(field).append(' ');
         }
-        out.append("-\n");
+        out.append("-\n"); // srvrecord
     }
 }

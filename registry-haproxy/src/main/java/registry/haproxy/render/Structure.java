@@ -5,6 +5,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import registry.common.util.Sha256;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
@@ -14,7 +15,7 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
  * the number of server slots, makes a new structure and needs a reload.
  *
  * @param version the value of HAProxy's variable {@code proc.cfgver}. It is a hash of the text and the slots, followed
- *     by one byte that changes when a reload is forced.
+ *     by a revision that changes when a reload is forced.
  * @param text the text of {@code haproxy.cfg}, with a {@link #placeholder} for each part that {@link #render} fills in
  * @param stateFile the prefix of the paths of the server state files
  * @param forbidsWarnings whether the configuration sets {@code zero-warning}
@@ -37,6 +38,10 @@ public record Structure(
     /** The delimiter of placeholders. Configuration lines cannot contain control characters. */
     private static final String DELIMITER = "\0";
 
+    private static final int REVISION_BITS = 8;
+    private static final long REVISION_MASK = (1 << REVISION_BITS) - 1;
+    private static final int STATE_HASH_BYTES = 6;
+
     /**
      * The backend of a service.
      *
@@ -53,7 +58,7 @@ public record Structure(
             boolean closesWhenDown) {
         /** Returns whether the options replace each server's weight for an {@code agent-check}. */
         boolean hasAgentWeight() {
-            return check.isChecked() && options.startsWith(" weight " + ConfigRenderer.AGENT_WEIGHT);
+            return check.isChecked() && options.startsWith(ConfigRenderer.AGENT_WEIGHT_OPTION);
         }
     }
 
@@ -62,8 +67,19 @@ public record Structure(
         return DELIMITER + name + DELIMITER;
     }
 
-    public static boolean isSame(long version, long other) {
-        return version >>> 8 == other >>> 8;
+    /** Returns the first revision for a hash. The result is never 0, which stands for no version. */
+    static long firstRevision(long hash) {
+        return Math.max(1, hash) << REVISION_BITS;
+    }
+
+    /** Returns the version with the same hash and the next revision. The revision wraps around. */
+    public static long nextRevision(long version) {
+        return (version & ~REVISION_MASK) | ((version + 1) & REVISION_MASK);
+    }
+
+    /** Returns whether two versions differ at most in their revision. */
+    public static boolean hasSameHash(long version, long other) {
+        return version >>> REVISION_BITS == other >>> REVISION_BITS;
     }
 
     public Structure withVersion(long newVersion) {
@@ -87,7 +103,13 @@ public record Structure(
             layout.forEach(backend, (number, instance) -> servers.append(ServerLine.of(number, instance)));
         });
         byte[] bytes = servers.toString().getBytes(StandardCharsets.UTF_8);
-        return Path.of(stateFile + "." + Sha256.hex(bytes, 6));
+        return Path.of(stateFile + "." + Sha256.hex(bytes, STATE_HASH_BYTES));
+    }
+
+    /** Returns a pattern for the paths of the state files of all layouts, with or without {@link #START_SUFFIX}. */
+    public Pattern stateFilePattern() {
+        return Pattern.compile("%s\\.[0-9a-f]{%s}(%s)?"
+                .formatted(Pattern.quote(stateFile), 2 * STATE_HASH_BYTES, Pattern.quote(START_SUFFIX)));
     }
 
     /** Returns the text of {@code haproxy.cfg}. */

@@ -25,6 +25,7 @@ import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.FrontendConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.PublishRule;
 import registry.haproxy.runtime.ErrorRateTracker;
 import registry.haproxy.runtime.FailureWindow;
 import registry.haproxy.runtime.Slot;
@@ -160,7 +161,7 @@ public final class StatusBoard {
     static List<Route> routes(ControllerConfig config, ServiceConfig service) {
         List<Route> routes = new ArrayList<>();
         if (!service.listener().bind().isEmpty()) {
-            routes.add(new Route(service.key() + ":in", service.listener().bind(), List.of(), List.of()));
+            routes.add(new Route(service.frontendName(), service.listener().bind(), List.of(), List.of()));
         }
         for (FrontendConfig frontend : config.frontends()) {
             for (ControllerConfig.Route route : service.routes()) {
@@ -213,7 +214,7 @@ public final class StatusBoard {
             b.error = view.error();
             b.queryFailingSince = view.queryFailingSince();
             b.unresolvedHosts = List.copyOf(view.unresolved());
-            b.published = service.key().contains(":");
+            b.published = PublishRule.isPublished(service.key());
             b.routed = !routes.isEmpty();
             b.awaitsReload = awaitsReload;
             b.backup = up == 0 ? backup : null;
