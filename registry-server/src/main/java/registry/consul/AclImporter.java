@@ -42,6 +42,7 @@ final class AclImporter {
     /** The number of seconds between Go's zero time, which is the start of year 1, and the Unix epoch. */
     private static final long SECONDS_TO_1970 = 62_135_596_800L;
 
+    private static final byte TIME_FORMAT_VERSION = 1;
     private static final String LEGACY_POLICY_PREFIX = "legacy-";
 
     private AclImporter() {}
@@ -58,7 +59,8 @@ final class AclImporter {
             case ACL_BINDING_RULE_DELETE ->
                 deleteEach(keys(request.path("BindingRuleIDs")), AuthMethodOp.DeleteRule::new);
             case ACL_POLICY_DELETE -> deleteEach(keys(request.path("PolicyIDs")), AclOp.DeletePolicy::new);
-            case null, default -> deleteEach(keys(request.path("RoleIDs")), AclOp.DeleteRole::new);
+            case ACL_ROLE_DELETE -> deleteEach(keys(request.path("RoleIDs")), AclOp.DeleteRole::new);
+            case null, default -> throw new IllegalStateException("not an ACL command: " + type);
         };
     }
 
@@ -120,10 +122,11 @@ final class AclImporter {
                     AclPolicy policy = ConsulStructMapper.record(row, AclPolicy.class);
                     yield tx -> AclTables.put(tx, AclTables.POLICIES, policy);
                 }
-                case null, default -> {
+                case ACL_ROLE -> {
                     AclRole role = ConsulStructMapper.record(row, AclRole.class);
                     yield tx -> AclTables.put(tx, AclTables.ROLES, role);
                 }
+                case null, default -> throw new IllegalStateException("not a token, policy or role: " + type);
             };
             ops.add(op);
         }
@@ -221,10 +224,10 @@ final class AclImporter {
      */
     private static String decodeTime(JsonNode value) throws IOException {
         byte[] bytes = MsgpackDecoder.bytesOf(value);
-        if (bytes.length < 13) {
+        if (bytes.length < Byte.BYTES + Long.BYTES + Integer.BYTES) {
             return "";
         }
-        ByteBuffer in = ByteBuffer.wrap(bytes, 1, 12);
+        ByteBuffer in = ByteBuffer.wrap(bytes).position(Byte.BYTES);
         return Instant.ofEpochSecond(in.getLong() - SECONDS_TO_1970, in.getInt())
                 .toString();
     }
@@ -232,7 +235,8 @@ final class AclImporter {
     /** Converts an RFC 3339 time to Go's binary time format, in UTC. */
     static byte[] encodeTime(String time) {
         Instant instant = Instant.parse(time);
-        return ByteArrays.of((byte) 1, instant.getEpochSecond() + SECONDS_TO_1970, instant.getNano(), (short) 0);
+        return ByteArrays.of(
+                TIME_FORMAT_VERSION, instant.getEpochSecond() + SECONDS_TO_1970, instant.getNano(), (short) 0);
     }
 
     /** Returns the IDs or names in a deletion, in lowercase. */

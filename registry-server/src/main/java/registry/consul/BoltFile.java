@@ -22,13 +22,30 @@ import org.jspecify.annotations.Nullable;
 record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable {
     private static final int MAGIC = 0xED0CDAED;
     private static final int VERSION = 2;
-    private static final int PAGE_HEADER = 16;
-    private static final int ELEMENT = 16;
-    private static final int META_BYTES = 64;
-    private static final int BRANCH = 1;
-    private static final int LEAF = 2;
-    private static final int BUCKET = 1;
     private static final int MAX_PAGE_BYTES = 1 << 30;
+
+    private static final int PAGE_FLAGS_OFFSET = 8;
+    private static final int PAGE_COUNT_OFFSET = 10;
+    private static final int PAGE_OVERFLOW_OFFSET = 12;
+    private static final int PAGE_HEADER_BYTES = 16;
+    private static final int BRANCH_PAGE = 1;
+    private static final int LEAF_PAGE = 2;
+
+    private static final int META_VERSION_OFFSET = 4;
+    private static final int META_PAGE_SIZE_OFFSET = 8;
+    private static final int META_ROOT_OFFSET = 16;
+    private static final int META_TRANSACTION_OFFSET = 48;
+    private static final int META_CHECKSUM_OFFSET = 56;
+    private static final int META_BYTES = 64;
+
+    private static final int BRANCH_CHILD_OFFSET = 8;
+    private static final int LEAF_POSITION_OFFSET = 4;
+    private static final int LEAF_KEY_SIZE_OFFSET = 8;
+    private static final int LEAF_VALUE_SIZE_OFFSET = 12;
+    private static final int ELEMENT_BYTES = 16;
+    private static final int BUCKET_ELEMENT = 1;
+
+    private static final int BUCKET_HEADER_BYTES = 16;
 
     private record Meta(int pageSize, long root, long transaction) {}
 
@@ -49,7 +66,7 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
         // The offset of the second meta page depends on the page size. The first meta page records
         // that size but may be corrupt, so try each common page size.
         for (long offset : new long[] {0, 1 << 12, 1 << 13, 1 << 14, 1 << 16}) {
-            Meta meta = offset + PAGE_HEADER + META_BYTES > file.size() ? null : readMeta(file, path, offset);
+            Meta meta = offset + PAGE_HEADER_BYTES + META_BYTES > file.size() ? null : readMeta(file, path, offset);
             if (meta != null && (newest == null || meta.transaction > newest.transaction)) {
                 newest = meta;
             }
@@ -61,16 +78,21 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
     }
 
     private static @Nullable Meta readMeta(FileChannel file, Path path, long offset) throws IOException {
-        ByteBuffer in = read(file, path, offset + PAGE_HEADER, META_BYTES);
-        if (in.getInt(0) != MAGIC || in.getInt(4) != VERSION) {
+        ByteBuffer in = read(file, path, offset + PAGE_HEADER_BYTES, META_BYTES);
+        if (in.getInt(0) != MAGIC || in.getInt(META_VERSION_OFFSET) != VERSION) {
             return null;
         }
         // The checksum is FNV-1a over the preceding fields.
         long sum = 0xcbf29ce484222325L;
-        for (int i = 0; i < META_BYTES - Long.BYTES; i++) {
+        for (int i = 0; i < META_CHECKSUM_OFFSET; i++) {
             sum = (sum ^ Byte.toUnsignedInt(in.get(i))) * 0x100000001b3L;
         }
-        return sum == in.getLong(56) ? new Meta(in.getInt(8), in.getLong(16), in.getLong(48)) : null;
+        return sum == in.getLong(META_CHECKSUM_OFFSET)
+                ? new Meta(
+                        in.getInt(META_PAGE_SIZE_OFFSET),
+                        in.getLong(META_ROOT_OFFSET),
+                        in.getLong(META_TRANSACTION_OFFSET))
+                : null;
     }
 
     /**
@@ -86,7 +108,8 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
                 long root = in.getLong(0);
                 // A small bucket is stored inline, as a page that follows the bucket header.
                 ByteBuffer first = root == 0
-                        ? in.slice(PAGE_HEADER, value.length - PAGE_HEADER).order(ByteOrder.LITTLE_ENDIAN)
+                        ? in.slice(BUCKET_HEADER_BYTES, value.length - BUCKET_HEADER_BYTES)
+                                .order(ByteOrder.LITTLE_ENDIAN)
                         : page(root);
                 walk(first, seen, (k, v, inner) -> visitor.accept(k, v));
             }
@@ -98,24 +121,24 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
     }
 
     private void walk(ByteBuffer page, Set<Long> seen, ElementVisitor elements) throws IOException {
-        int flags = page.getShort(8);
-        int count = Short.toUnsignedInt(page.getShort(10));
+        int flags = page.getShort(PAGE_FLAGS_OFFSET);
+        int count = Short.toUnsignedInt(page.getShort(PAGE_COUNT_OFFSET));
         try {
             for (int i = 0; i < count; i++) {
-                int offset = PAGE_HEADER + i * ELEMENT;
-                if (flags == BRANCH) {
-                    long child = page.getLong(offset + 8);
+                int offset = PAGE_HEADER_BYTES + i * ELEMENT_BYTES;
+                if (flags == BRANCH_PAGE) {
+                    long child = page.getLong(offset + BRANCH_CHILD_OFFSET);
                     if (!seen.add(child)) {
                         throw new IOException(path + " is corrupt: page " + child + " is referenced twice");
                     }
                     walk(page(child), seen, elements);
-                } else if (flags == LEAF) {
-                    int from = offset + page.getInt(offset + 4);
-                    int keyBytes = page.getInt(offset + 8);
+                } else if (flags == LEAF_PAGE) {
+                    int from = offset + page.getInt(offset + LEAF_POSITION_OFFSET);
+                    int keyBytes = page.getInt(offset + LEAF_KEY_SIZE_OFFSET);
                     elements.element(
                             bytes(page, from, keyBytes),
-                            bytes(page, from + keyBytes, page.getInt(offset + 12)),
-                            page.getInt(offset) == BUCKET);
+                            bytes(page, from + keyBytes, page.getInt(offset + LEAF_VALUE_SIZE_OFFSET)),
+                            page.getInt(offset) == BUCKET_ELEMENT);
                 } else {
                     throw new IOException(path + " is corrupt: unexpected page type " + flags);
                 }
@@ -135,8 +158,8 @@ record BoltFile(FileChannel file, Path path, Meta meta) implements AutoCloseable
     /** Reads a page and its overflow pages. */
     private ByteBuffer page(long id) throws IOException {
         long offset = id * meta.pageSize;
-        long overflow =
-                Integer.toUnsignedLong(read(file, path, offset, PAGE_HEADER).getInt(12));
+        long overflow = Integer.toUnsignedLong(
+                read(file, path, offset, PAGE_HEADER_BYTES).getInt(PAGE_OVERFLOW_OFFSET));
         long length = (overflow + 1) * meta.pageSize;
         if (length > MAX_PAGE_BYTES) {
             throw new IOException(

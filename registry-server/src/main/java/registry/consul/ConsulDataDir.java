@@ -58,7 +58,8 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
         SnapshotMeta meta = snapshot == null ? SnapshotMeta.NONE : snapshot.meta;
         RaftEntry last = lastEntry(logFile);
         if (last != null && last.index() > meta.index()) {
-            meta = new SnapshotMeta(1, meta.id(), last.index(), last.term(), meta.servers(), meta.json());
+            meta = new SnapshotMeta(
+                    SnapshotMeta.VERSION, meta.id(), last.index(), last.term(), meta.servers(), meta.json());
         }
         return new ConsulDataDir(logFile, snapshot, meta);
     }

@@ -35,8 +35,7 @@ import registry.server.state.State;
 
 /** Converts the registry's snapshots to snapshots that Consul 1.9.8 and later can restore. */
 public final class ConsulExport {
-    /** The version of the format of meta.json. */
-    private static final int VERSION = 1;
+    private static final byte EMPTY_MSGPACK_ARRAY = MessagePack.Code.FIXARRAY_PREFIX;
 
     private ConsulExport() {}
 
@@ -109,11 +108,11 @@ public final class ConsulExport {
     private static JsonNode meta(ArchiveInfo info, long size) {
         var meta = JsonNodeFactory.instance
                 .objectNode()
-                .put("Version", VERSION)
+                .put("Version", SnapshotMeta.VERSION)
                 .put("ID", info.id())
                 .put("Index", info.index())
                 .put("Term", info.term())
-                .put("Peers", new byte[] {(byte) 0x90});
+                .put("Peers", new byte[] {EMPTY_MSGPACK_ARRAY});
         meta.putObject("Configuration").putArray("Servers");
         return meta.put("ConfigurationIndex", 0).put("Size", size);
     }

@@ -96,7 +96,7 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
                 catalog.add(type, value);
             }
         });
-        var replay = new RaftLogReplayer(catalog.state(), skipped);
+        var replay = new RaftLogReplayer(catalog.finish(), skipped);
         log((index, command) -> {
             if (MessageType.changesCatalog(Byte.toUnsignedInt(command[0]))) {
                 replay.accept(index, command);
@@ -104,7 +104,7 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
         });
         var names = new TreeMap<String, SortedSet<String>>();
         for (Instance instance :
-                replay.state().table(CatalogTable.INSTANCES).rows().values()) {
+                replay.finish().table(CatalogTable.INSTANCES).rows().values()) {
             NodeService service = instance.service();
             if (!service.kind().isEmpty()) {
                 names.computeIfAbsent(service.kind(), _ -> new TreeSet<>()).add(service.service());
@@ -145,10 +145,10 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
         SnapshotMeta meta = meta();
         var imported = new SnapshotImporter(Math.max(1, meta.index()), datacenter, skipped);
         rows((type, value, bytes) -> imported.add(type, value));
-        State start = imported.state();
-        var replay = new RaftLogReplayer(Fsm.after(start, start.index(), start.time(), imported.tokens()), skipped);
+        State start = imported.finish();
+        var replay = new RaftLogReplayer(Fsm.after(start, start.index(), start.time(), imported.aclObjects()), skipped);
         log(replay);
-        State state = replay.state();
+        State state = replay.finish();
         Set<String> agents = new HashSet<>();
         for (HealthCheck check : state.table(CatalogTable.CHECKS).rows().values()) {
             if (check.checkId().equals(HealthCheck.SERF_HEALTH)) {

@@ -15,7 +15,9 @@ import registry.api.json.Json;
 import registry.server.session.SessionEndpoint;
 import registry.server.state.Keys;
 
-/** Converts the Go structs in Consul's rows and commands to the registry's records. */
+/**
+ * Converts the Go structs in Consul's rows and commands to the registry's records. A conversion may modify its input.
+ */
 final class ConsulStructMapper {
     private ConsulStructMapper() {}
 

@@ -20,7 +20,7 @@ final class ForeignData {
     private ForeignData() {}
 
     /** Counts a row or command in {@code skipped} and returns true if it is foreign. */
-    static boolean skip(JsonNode value, Map<String, Integer> skipped) {
+    static boolean countIfForeign(JsonNode value, Map<String, Integer> skipped) {
         boolean isForeign = isForeign(value);
         if (isForeign) {
             ImportReport.count(skipped, "rows from cluster peers or non-default namespaces or partitions");
@@ -32,7 +32,7 @@ final class ForeignData {
     static void removeFromBatch(JsonNode command, Map<String, Integer> skipped) {
         for (String field : BATCHES) {
             if (command.path(field) instanceof ArrayNode batch) {
-                batch.removeIf(element -> skip(element, skipped));
+                batch.removeIf(element -> countIfForeign(element, skipped));
             }
         }
     }

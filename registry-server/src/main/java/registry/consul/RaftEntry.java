@@ -2,6 +2,7 @@ package registry.consul;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.WireFormat;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 import org.msgpack.core.MessagePack;
@@ -29,22 +30,26 @@ record RaftEntry(
      * @param part the zero-based number of this chunk
      */
     record Chunk(long command, long part, long parts) {
+        private static final int COMMAND_FIELD = 1;
+        private static final int PART_FIELD = 2;
+        private static final int PARTS_FIELD = 3;
+
         /**
          * Parses the {@code Extensions} field of a log entry. The field contains a protobuf message whose first three
          * fields are the command ID, this chunk's sequence number and the total number of chunks.
          */
         static Chunk of(byte[] extensions) throws IOException {
             var in = CodedInputStream.newInstance(extensions);
-            var fields = new long[4];
+            var fields = new long[PARTS_FIELD + 1];
             for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
-                int fieldNumber = tag >>> 3;
-                if (fieldNumber < fields.length && (tag & 7) == 0) {
+                int fieldNumber = WireFormat.getTagFieldNumber(tag);
+                if (fieldNumber < fields.length && WireFormat.getTagWireType(tag) == WireFormat.WIRETYPE_VARINT) {
                     fields[fieldNumber] = in.readUInt64();
                 } else {
                     in.skipField(tag);
                 }
             }
-            return new Chunk(fields[1], fields[2], fields[3]);
+            return new Chunk(fields[COMMAND_FIELD], fields[PART_FIELD], fields[PARTS_FIELD]);
         }
     }
 

@@ -66,7 +66,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
         try {
             JsonNode request =
                     MsgpackDecoder.read(MessagePack.newDefaultUnpacker(command, 1, command.length - 1), false);
-            if (ForeignData.skip(request, skipped)) {
+            if (ForeignData.countIfForeign(request, skipped)) {
                 return;
             }
             ForeignData.removeFromBatch(request, skipped);
@@ -106,7 +106,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
      * Finishes the replay and returns the final state. This method restarts session TTLs, deletes expired tokens,
      * schedules the expiry of the remaining tokens, and deletes binding rules whose auth method does not exist.
      */
-    State state() {
+    State finish() {
         // Use a single command, because a further one would bring each deadline STEP_MILLIS closer.
         List<Op<?>> steps = List.of(
                 new SessionOp.ResetTtls(0),

@@ -34,7 +34,7 @@ final class SnapshotImporter {
     private final List<HealthCheck> checks = new ArrayList<>();
     private final Set<String> sessions = new HashSet<>();
     private final List<KvPair> pairs = new ArrayList<>();
-    private final List<Op<?>> tokens = new ArrayList<>();
+    private final List<Op<?>> aclObjects = new ArrayList<>();
     private final Tx state;
     private final Map<String, Integer> skipped;
 
@@ -52,7 +52,7 @@ final class SnapshotImporter {
 
     /** Imports a row, or counts it as skipped. */
     void add(int type, JsonNode row) throws IOException {
-        if (ForeignData.skip(row, skipped)) {
+        if (ForeignData.countIfForeign(row, skipped)) {
             return;
         }
         try {
@@ -66,9 +66,9 @@ final class SnapshotImporter {
                 }
                 case PREPARED_QUERY -> state.put(QueryTable.QUERIES, ConsulStructMapper.query(row));
                 case ACL_TOKEN, ACL_POLICY, ACL_ROLE ->
-                    tokens.add(AclImporter.rows(MessageType.of(type), List.of(row)));
-                case ACL_AUTH_METHOD -> tokens.add(AuthMethodImporter.methods(List.of(row), skipped));
-                case ACL_BINDING_RULE -> tokens.add(AuthMethodImporter.rules(List.of(row)));
+                    aclObjects.add(AclImporter.rows(MessageType.of(type), List.of(row)));
+                case ACL_AUTH_METHOD -> aclObjects.add(AuthMethodImporter.methods(List.of(row), skipped));
+                case ACL_BINDING_RULE -> aclObjects.add(AuthMethodImporter.rules(List.of(row)));
                 case null, default -> MessageType.countSkipped(type, skipped);
             }
         } catch (JsonProcessingException e) {
@@ -104,11 +104,12 @@ final class SnapshotImporter {
     }
 
     /** Returns an operation that adds all ACL objects to a state. */
-    Op<?> tokens() {
-        return AclImporter.all(tokens);
+    Op<?> aclObjects() {
+        return AclImporter.all(aclObjects);
     }
 
-    State state() {
+    /** Adds the rows that depend on other rows, and returns the state without the ACL objects. Call this once. */
+    State finish() {
         Set<String> instanceKeys = new HashSet<>();
         for (Instance instance : instances) {
             instanceKeys.add(instance.key());
@@ -124,11 +125,11 @@ final class SnapshotImporter {
             }
         }
         for (KvPair pair : pairs) {
-            boolean held = pair.session() == null || sessions.contains(pair.session());
-            if (!held) {
+            boolean hasLostSession = pair.session() != null && !sessions.contains(pair.session());
+            if (hasLostSession) {
                 ImportReport.count(skipped, "locks whose session was not imported");
             }
-            state.put(KvTable.PAIRS, held ? pair : pair.released(pair.modifyIndex()));
+            state.put(KvTable.PAIRS, hasLostSession ? pair.released(pair.modifyIndex()) : pair);
         }
         return state.after();
     }

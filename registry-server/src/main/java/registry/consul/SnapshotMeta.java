@@ -15,8 +15,12 @@ import registry.api.json.Json;
  * @param json the complete document
  */
 public record SnapshotMeta(int version, String id, long index, long term, List<String> servers, JsonNode json) {
+    /** The only version of the format of {@code meta.json}. */
+    static final int VERSION = 1;
+
     /** The metadata of a data directory without a snapshot. */
-    static final SnapshotMeta NONE = new SnapshotMeta(1, "", 0, 0, List.of(), JsonNodeFactory.instance.objectNode());
+    static final SnapshotMeta NONE =
+            new SnapshotMeta(VERSION, "", 0, 0, List.of(), JsonNodeFactory.instance.objectNode());
 
     static SnapshotMeta of(byte[] content) throws IOException {
         JsonNode json;

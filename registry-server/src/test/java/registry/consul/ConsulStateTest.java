@@ -108,7 +108,7 @@ class ConsulStateTest {
             importer.add(MessageType.REGISTER.ordinal(), Json.tree(node.getBytes(UTF_8)));
         }
 
-        assertThat(importer.state().table(CatalogTable.NODES).rows().values())
+        assertThat(importer.finish().table(CatalogTable.NODES).rows().values())
                 .extracting(Node::createIndex)
                 .containsExactly(42L, 7L);
     }

@@ -83,7 +83,7 @@ class DamagedDataTest {
                         var rows = new SnapshotImporter(1, "dc1", new TreeMap<String, Integer>());
                         StateFile.read(
                                 new ByteArrayInputStream(corrupted), (type, value, bytes) -> rows.add(type, value));
-                        rows.state();
+                        rows.finish();
                     })
                     ? 1
                     : 0;

@@ -59,7 +59,7 @@ class RaftLogReplayerTest {
         }
 
         Map<String, List<String>> imported = new TreeMap<>();
-        for (AclToken token : AclTables.tokens(replayer.state())) {
+        for (AclToken token : AclTables.tokens(replayer.finish())) {
             imported.put(token.accessorId(), List.of(token.createTime(), token.expirationTime()));
         }
         assertThat(skipped).isEmpty();
@@ -73,7 +73,7 @@ class RaftLogReplayerTest {
             replay(MessageType.ACL_TOKEN, Map.of("Tokens", List.of(token)));
         }
 
-        assertThat(AclTables.tokens(replayer.state()))
+        assertThat(AclTables.tokens(replayer.finish()))
                 .extracting(AclToken::expirationTime)
                 .containsExactly("");
     }
@@ -84,7 +84,7 @@ class RaftLogReplayerTest {
         var check = Map.of("Node", "n", "CheckID", "c", "Status", "critical", field, new byte[] {(byte) 0xa9, 'x'});
         replay(MessageType.REGISTER, Map.of("Node", "n", "Address", "10.0.0.1", "Check", check));
 
-        assertThat(CatalogTable.checksOn(replayer.state(), "n"))
+        assertThat(CatalogTable.checksOn(replayer.finish(), "n"))
                 .extracting(imported -> imported.output() + imported.notes())
                 .containsExactly("\uFFFDx");
         assertThat(skipped).isEmpty();
@@ -101,7 +101,7 @@ class RaftLogReplayerTest {
         var token = Map.of("AccessorID", "a", "SecretID", "s", "ExpirationTime", time);
         replay(MessageType.ACL_TOKEN, Map.of("Tokens", List.of(token)));
 
-        State state = replayer.state();
+        State state = replayer.finish();
 
         assertThat(state.get(SessionTable.SESSIONS, FIRST_SESSION).deadline() - state.time())
                 .isEqualTo(10_000L * SessionEndpoint.GRACE_TTLS);
@@ -118,7 +118,7 @@ class RaftLogReplayerTest {
 
         replay(MessageType.TXN, Map.of("Ops", List.of(Map.of("Node", delete))));
 
-        assertThat(replayer.state().table(CatalogTable.NODES).rows()).containsOnlyKeys("other");
+        assertThat(replayer.finish().table(CatalogTable.NODES).rows()).containsOnlyKeys("other");
     }
 
     private static String timeAfter(String start, Random random) {
@@ -148,7 +148,7 @@ class RaftLogReplayerTest {
         replayLegacy("delete", "revoked", "");
         replayLegacy("delete", "unknown", "");
 
-        State state = replayer.state();
+        State state = replayer.finish();
         assertThat(AclTables.tokens(state)).extracting(AclToken::accessorId).containsExactly("id-kept", "id-narrowed");
         var resolver = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), Clock.SYSTEM);
         assertThat(resolver.resolve(state, "kept").allows(Permission.write(Resource.KEY, "a/1")))
@@ -170,7 +170,7 @@ class RaftLogReplayerTest {
         replayUpgrade("id-revoked", "revoked", 3);
         replayUpgrade("id-updated", "updated", 4);
 
-        assertThat(AclTables.tokens(replayer.state()))
+        assertThat(AclTables.tokens(replayer.finish()))
                 .extracting(AclToken::accessorId)
                 .containsExactly("id-kept", "id-updated");
     }
@@ -182,7 +182,7 @@ class RaftLogReplayerTest {
         replayUpgrade("id-revoked", "revoked", 1);
         replayLegacy("delete", "revoked", "");
 
-        assertThat(AclTables.tokens(replayer.state())).isEmpty();
+        assertThat(AclTables.tokens(replayer.finish())).isEmpty();
     }
 
     @Test
@@ -195,7 +195,7 @@ class RaftLogReplayerTest {
         }
         replayUpgrade("id-upgraded", "upgraded", 3);
 
-        State state = replayer.state();
+        State state = replayer.finish();
         var resolver = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), Clock.SYSTEM);
         Map.of("first", "first", "second", "second", "", "anonymous")
                 .forEach((secret, key) -> assertThat(secrets)
@@ -219,7 +219,7 @@ class RaftLogReplayerTest {
         var query = Map.of("ID", "q", "Session", uppercase, "Service", Map.of("Service", "web"));
         replay(MessageType.PREPARED_QUERY, Map.of("Op", "create", "Query", query));
 
-        State state = replayer.state();
+        State state = replayer.finish();
         assertThat(state.table(KvTable.PAIRS).rows().values())
                 .extracting(pair -> pair.key() + " " + pair.session())
                 .containsExactly("k " + session, "upper " + session);
@@ -247,12 +247,12 @@ class RaftLogReplayerTest {
         replay(
                 MessageType.PREPARED_QUERY,
                 Map.of("Op", "update", "Query", Map.of("ID", "Q", "Service", Map.of("Service", "api"))));
-        assertThat(replayer.state().table(QueryTable.QUERIES).rows().values())
+        assertThat(replayer.finish().table(QueryTable.QUERIES).rows().values())
                 .extracting(query -> query.id() + " " + query.service().service())
                 .containsExactly("q api");
         replay(MessageType.PREPARED_QUERY, Map.of("Op", "delete", "Query", Map.of("ID", "Q")));
 
-        State state = replayer.state();
+        State state = replayer.finish();
         assertThat(AclTables.tokens(state)).extracting(AclToken::secretId).containsExactly("kept");
         assertThat(state.table(AclTables.POLICIES).rows()).containsOnlyKeys("p");
         assertThat(state.table(SessionTable.SESSIONS).rows()).isEmpty();
@@ -289,7 +289,7 @@ class RaftLogReplayerTest {
         var token = Map.of("AccessorID", "a", "SecretID", "s", scope, "x");
         replay(MessageType.ACL_TOKEN, Map.of("Tokens", List.of(token)));
 
-        State state = replayer.state();
+        State state = replayer.finish();
         assertThat(state.table(CatalogTable.NODES).rows()).containsOnlyKeys("local");
         assertThat(state.table(CatalogTable.INSTANCES).rows()).isEmpty();
         assertThat(state.table(KvTable.PAIRS).rows()).containsOnlyKeys("local", "txn");
@@ -310,7 +310,7 @@ class RaftLogReplayerTest {
         replayKv(inTxn, "set", Map.of("Key", "k", "Value", "old"));
         replayKv(inTxn, "cas", Map.of("Key", "k", "Value", "new", "ModifyIndex", modifyIndex));
 
-        KvPair pair = KvTable.get(replayer.state(), "k");
+        KvPair pair = KvTable.get(replayer.finish(), "k");
         assertThat(pair.value()).asString().isEqualTo("new");
         assertThat(pair.session()).isEqualTo(session);
     }
@@ -320,11 +320,11 @@ class RaftLogReplayerTest {
         String second = "22222222-2222-3333-4444-555555555555";
         replayLockByAgent("old", FIRST_SESSION);
         replayAgent("old");
-        assertThat(KvTable.get(replayer.state(), "k").session()).isEqualTo(FIRST_SESSION);
+        assertThat(KvTable.get(replayer.finish(), "k").session()).isEqualTo(FIRST_SESSION);
 
         replayLockByAgent("new", second);
 
-        State state = replayer.state();
+        State state = replayer.finish();
         assertThat(state.table(SessionTable.SESSIONS).rows()).containsOnlyKeys(second);
         assertThat(KvTable.get(state, "k").session()).isEqualTo(second);
     }
