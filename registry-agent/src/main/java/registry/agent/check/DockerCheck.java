@@ -28,7 +28,8 @@ import registry.common.util.ByteArrays;
  */
 public record DockerCheck(String dockerContainerId, String shell) implements Check {
     private static final String DEFAULT_ENGINE = "unix:///var/run/docker.sock";
-    private static final int FRAME_HEADER_BYTES = 8;
+    private static final int FRAME_LENGTH_OFFSET = 4;
+    private static final int FRAME_HEADER_BYTES = FRAME_LENGTH_OFFSET + Integer.BYTES;
 
     @Override
     public CheckResult run(Context context) throws InterruptedException {
@@ -130,7 +131,7 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
                 header = ByteArrays.of(header, chunk);
                 if (header.length == FRAME_HEADER_BYTES) {
                     remainingPayload =
-                            Integer.toUnsignedLong(ByteBuffer.wrap(header).getInt(4));
+                            Integer.toUnsignedLong(ByteBuffer.wrap(header).getInt(FRAME_LENGTH_OFFSET));
                     header = ByteArrays.NONE;
                 }
             }

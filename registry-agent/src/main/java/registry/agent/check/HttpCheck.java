@@ -94,7 +94,7 @@ record HttpCheck(String http, String method, Map<String, List<String>> header, S
                 throw new IOException("stopped after " + MAX_REDIRECTS + " redirects");
             }
             GoUrl nextUrl = resolveRedirect(currentUrl, response.location());
-            if (response.code() <= 303 && !verb.equals("HEAD")) {
+            if (!response.preservesRequest() && !verb.equals("HEAD")) {
                 verb = "GET";
                 payload = "";
             }

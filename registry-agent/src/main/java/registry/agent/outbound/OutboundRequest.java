@@ -52,6 +52,11 @@ public record OutboundRequest(
         public boolean isRedirect() {
             return !location.isEmpty();
         }
+
+        /** Returns whether this is a redirect that keeps the method and body (RFC 9110, section 15.4). */
+        public boolean preservesRequest() {
+            return isRedirect() && (code == 307 || code == 308);
+        }
     }
 
     /**

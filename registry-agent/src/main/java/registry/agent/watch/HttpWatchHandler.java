@@ -52,7 +52,7 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
                 return true;
             }
             // The other redirects lead to a GET without the body, so a lost result would count as delivered.
-            if (!response.isRedirect() || (status != 307 && status != 308)) {
+            if (!response.preservesRequest()) {
                 throw new IOException("%s responded with HTTP status %d".formatted(redacted(url), status));
             }
             url = redirectTarget(url, response.location());
