@@ -14,11 +14,11 @@ import registry.agent.config.ConfigSources;
 import registry.agent.config.ConfigWatcher;
 import registry.agent.config.LoadedConfig;
 import registry.agent.config.WatchDefinition;
+import registry.agent.config.WatchType;
 import registry.agent.dns.DnsServer;
 import registry.agent.http.HttpApi;
 import registry.agent.local.LocalState;
 import registry.agent.log.AgentLog;
-import registry.agent.watch.HealthWatch;
 import registry.agent.watch.WatchRunner;
 import registry.api.ApiException;
 import registry.common.os.DiskIo;
@@ -126,8 +126,7 @@ record ConfigReloader(
     void reloadWatches(LoadedConfig next) {
         List<WatchDefinition> definitions = next.config().definitions().watches();
         boolean isHealthWatchSkipped = !next.healthWatchErrors().isEmpty()
-                || (watches == null
-                        && definitions.stream().anyMatch(each -> each.type().equals(HealthWatch.TYPE)));
+                || (watches == null && definitions.stream().anyMatch(each -> each.hasType(WatchType.HEALTH)));
         watchWarning.accept(
                 isHealthWatchSkipped
                         ? "notifications are not delivered, because a health watch is misconfigured; see the agent's log"

@@ -24,19 +24,18 @@ public record WatchDefinition(String type, ObjectNode parameters) {
     private static final Set<String> COMMON =
             Set.of("type", "datacenter", "token", "stale", "handler", "args", "handler_type", "http_handler_config");
 
-    private static final Map<String, Set<String>> PARAMETERS = Map.of(
-            "key", Set.of("key"),
-            "keyprefix", Set.of("prefix"),
-            "services", Set.of("filter"),
-            "nodes", Set.of("filter"),
-            "service", Set.of("service", "tag", "passingonly", "filter"),
-            "checks", Set.of("service", "state", "filter"),
-            "event", Set.of("name"),
-            "health", Set.of("risk_delay"));
+    /**
+     * Returns the parsed {@link #type}.
+     *
+     * @throws IllegalArgumentException if the type is not supported
+     */
+    public WatchType supportedType() {
+        return WatchType.parse(type).orElseThrow(() -> new IllegalArgumentException("unsupported watch type: " + type));
+    }
 
-    /** The name of the required parameter, for each watch type that has one. */
-    private static final Map<String, String> REQUIRED =
-            Map.of("key", "key", "keyprefix", "prefix", "service", "service");
+    public boolean hasType(WatchType other) {
+        return WatchType.parse(type).equals(Optional.of(other));
+    }
 
     /**
      * Validates the parameters and returns the first error, if any. This method does not require a handler; use
@@ -47,8 +46,9 @@ public record WatchDefinition(String type, ObjectNode parameters) {
     }
 
     Stream<DefinitionValidator.Rule> rules() {
-        Set<String> known = PARAMETERS.getOrDefault(type, Set.of());
-        String required = REQUIRED.get(type);
+        Optional<WatchType> parsed = WatchType.parse(type);
+        Set<String> known = parsed.map(WatchType::parameters).orElse(Set.of());
+        String required = parsed.map(WatchType::requiredParameter).orElse(null);
         List<String> invalid = parameters
                 .propertyStream()
                 .map(Map.Entry::getKey)
@@ -56,17 +56,17 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                 .sorted()
                 .toList();
         String handler = parameters.path("handler_type").asText("script");
-        boolean isHttp = handler.equals("http");
+        boolean isHttp = hasHttpHandler();
         String url = parameters.path("http_handler_config").path("path").asText("");
         return Stream.of(
                 rule(type.isEmpty(), "Watch type must be specified"),
                 rule(type.equals("agent_service"), "The watch type agent_service is not available in this version"),
-                rule(!PARAMETERS.containsKey(type), "Unsupported watch type: " + type),
+                rule(parsed.isEmpty(), "Unsupported watch type: " + type),
                 rule(
                         required != null && parameters.path(required).asText("").isEmpty(),
                         "Must specify a single " + required + " to watch"),
                 rule(
-                        type.equals("checks") && parameters.has("service") && parameters.has("state"),
+                        hasType(WatchType.CHECKS) && parameters.has("service") && parameters.has("state"),
                         "Cannot specify service and state"),
                 rule(!hasValidTags(), "Expecting tag to be a string or []string"),
                 rule(!invalid.isEmpty(), "Invalid parameters: [" + String.join(" ", invalid) + "]"),
@@ -100,9 +100,13 @@ public record WatchDefinition(String type, ObjectNode parameters) {
         return handlerCount() > 0;
     }
 
+    public boolean hasHttpHandler() {
+        return parameters.path("handler_type").asText().equals("http");
+    }
+
     private int handlerCount() {
         return (parameters.path("args").isEmpty() ? 0 : 1)
                 + (parameters.has("handler") ? 1 : 0)
-                + (parameters.path("handler_type").asText().equals("http") ? 1 : 0);
+                + (hasHttpHandler() ? 1 : 0);
     }
 }

@@ -28,8 +28,6 @@ import registry.common.task.Clock;
  * for a lost one.
  */
 public final class HealthWatch {
-    public static final String TYPE = "health";
-
     /**
      * The limit that keeps a hung script from blocking all later notifications. For the same reason, the next script
      * starts even if the hung one cannot be killed.
@@ -47,6 +45,13 @@ public final class HealthWatch {
     /** The source of the health summary. */
     interface Source {
         HealthSummary summary() throws IOException, InterruptedException;
+    }
+
+    /** A bug that keeps the watch from delivering notifications. */
+    static final class UnexpectedException extends IOException {
+        UnexpectedException(RuntimeException cause) {
+            super("unexpected error: " + cause, cause);
+        }
     }
 
     /** The datacenter that is watched. */
@@ -137,7 +142,7 @@ public final class HealthWatch {
                 nextDelivery = clock.nanos() + RETRY_DELAY.toNanos();
                 errorListener.accept(new IOException("handler failed: " + e.getMessage(), e), RETRY_DELAY);
             } catch (RuntimeException e) {
-                errorListener.accept(new IOException("unexpected error: " + e, e), POLL_INTERVAL);
+                errorListener.accept(new UnexpectedException(e), POLL_INTERVAL);
             }
             String state = tracker.state();
             if (!isNew && !state.equals(saved)) {

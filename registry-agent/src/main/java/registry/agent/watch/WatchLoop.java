@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.function.BiConsumer;
 import registry.agent.config.WatchDefinition;
+import registry.agent.config.WatchType;
 import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
 import registry.common.task.Clock;
@@ -49,7 +50,7 @@ public final class WatchLoop {
             RegistryClient agent,
             WatchHandler handler,
             BiConsumer<IOException, Duration> errorListener) {
-        WatchState state = pastEvents || !definition.type().equals("event")
+        WatchState state = pastEvents || !definition.hasType(WatchType.EVENT)
                 ? new WatchState.LastResult()
                 : new WatchState.EmptyThenNewEvents();
         this(definition, agent, handler, state, errorListener, Clock.SYSTEM);

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import registry.agent.config.WatchDefinition;
+import registry.agent.config.WatchType;
 import registry.api.ApiException;
 import registry.api.compat.WatchJsonDefaults;
 import registry.common.client.RegistryClient.Response;
@@ -23,46 +24,46 @@ import registry.common.limit.DecodingMemory;
  * @param target the request path and query string, without the index and the wait time
  * @param transform the function that converts the response body to the handler's input
  */
-record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) {
+record WatchPlan(WatchType type, String target, UnaryOperator<JsonNode> transform) {
     static WatchPlan of(WatchDefinition definition) {
+        WatchType type = definition.supportedType();
         ObjectNode parameters = definition.parameters();
         var query = new UrlQuery()
                 .addIfNotEmpty("filter", text(parameters, "filter"))
                 .addIf(parameters.path("stale").asBoolean(false), "stale", "")
                 .addIfNotEmpty("dc", text(parameters, "datacenter"));
-        String path = switch (definition.type()) {
-            case "key" -> kvPath(text(parameters, "key"));
-            case "keyprefix" -> {
+        String path = switch (type) {
+            case KEY -> kvPath(text(parameters, "key"));
+            case KEYPREFIX -> {
                 query.add("recurse", "");
                 yield kvPath(text(parameters, "prefix"));
             }
-            case "services" -> "/v1/catalog/services";
-            case "nodes" -> "/v1/catalog/nodes";
-            case "service" -> {
+            case SERVICES -> "/v1/catalog/services";
+            case NODES -> "/v1/catalog/nodes";
+            case SERVICE -> {
                 tags(parameters.path("tag")).forEach(tag -> query.add("tag", tag));
                 query.addIf(parameters.path("passingonly").asBoolean(false), "passing", "1");
                 yield UrlQuery.path("/v1/health/service/", text(parameters, "service"));
             }
-            case "checks" ->
+            case CHECKS ->
                 parameters.has("service")
                         ? UrlQuery.path("/v1/health/checks/", text(parameters, "service"))
                         : UrlQuery.path(
                                 "/v1/health/state/", parameters.path("state").asText("any"));
-            case "event" -> {
+            case EVENT -> {
                 query.addIfNotEmpty("name", text(parameters, "name"));
                 yield "/v1/event/list";
             }
-            case HealthWatch.TYPE -> "/v1/health/summary";
-            default -> throw new IllegalArgumentException("unsupported watch type: " + definition.type());
+            case HEALTH -> "/v1/health/summary";
         };
-        UnaryOperator<JsonNode> transform = switch (definition.type()) {
-            case "key" -> body -> WatchJsonDefaults.pair(body.path(0));
-            case "keyprefix" -> WatchJsonDefaults::pairs;
-            case "service" -> WatchJsonDefaults::entries;
-            case "checks" -> WatchJsonDefaults::checks;
+        UnaryOperator<JsonNode> transform = switch (type) {
+            case KEY -> body -> WatchJsonDefaults.pair(body.path(0));
+            case KEYPREFIX -> WatchJsonDefaults::pairs;
+            case SERVICE -> WatchJsonDefaults::entries;
+            case CHECKS -> WatchJsonDefaults::checks;
             default -> body -> body;
         };
-        return new WatchPlan(definition.type(), path + query.encoded(), transform);
+        return new WatchPlan(type, path + query.encoded(), transform);
     }
 
     /**
@@ -84,7 +85,7 @@ record WatchPlan(String type, String target, UnaryOperator<JsonNode> transform) 
      * @throws IOException if the response is an error, is not valid JSON or is too large
      */
     JsonNode result(Response response) throws IOException {
-        if (response.status() == 404 && type.startsWith("key")) {
+        if (response.status() == 404 && (type == WatchType.KEY || type == WatchType.KEYPREFIX)) {
             // The key does not exist, or no key has the prefix.
             return NullNode.getInstance();
         }

@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.WatchDefinition;
+import registry.agent.config.WatchType;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.os.ProcessTrees;
@@ -137,7 +138,7 @@ public final class WatchRunner implements AutoCloseable {
     private void run(WatchDefinition definition, String token, @Nullable String saved, Consumer<String> save) {
         Map<String, String> headers = token.isEmpty() ? Map.of() : Map.of("X-Consul-Token", token);
         BiConsumer<IOException, Duration> errorListener = (e, retry) -> {
-            if (definition.type().equals(HealthWatch.TYPE) && e.getCause() instanceof RuntimeException) {
+            if (e instanceof HealthWatch.UnexpectedException) {
                 setFailing(true);
             }
             log.error(
@@ -148,7 +149,7 @@ public final class WatchRunner implements AutoCloseable {
         };
         try (var client = RegistryClient.shortLived(agent, headers, tls)) {
             WatchHandler handler = handler(definition);
-            if (definition.type().equals(HealthWatch.TYPE)) {
+            if (definition.hasType(WatchType.HEALTH)) {
                 new HealthWatch(definition, client, datacenter, reportingFailures(handler), errorListener)
                         .run(saved, save);
                 return;
@@ -157,7 +158,7 @@ public final class WatchRunner implements AutoCloseable {
                             definition,
                             client,
                             (index, result) -> handle(definition, handler, index, result),
-                            WatchState.of(definition.type(), saved, save),
+                            WatchState.of(definition.supportedType(), saved, save),
                             errorListener,
                             Clock.SYSTEM)
                     .run();
@@ -213,7 +214,7 @@ public final class WatchRunner implements AutoCloseable {
 
     private WatchHandler handler(WatchDefinition definition) throws IOException {
         JsonNode parameters = definition.parameters();
-        if (parameters.path("handler_type").asText("").equals("http")) {
+        if (definition.hasHttpHandler()) {
             return new HttpWatchHandler(parameters.path("http_handler_config"));
         }
         List<String> command = parameters.has("handler")
@@ -221,7 +222,7 @@ public final class WatchRunner implements AutoCloseable {
                 : parameters.path("args").valueStream().map(JsonNode::asText).toList();
         Consumer<String> logOutput =
                 output -> log.debug("watch handler output: type={} output=\"{}\"", definition.type(), output.strip());
-        if (definition.type().equals(HealthWatch.TYPE)) {
+        if (definition.hasType(WatchType.HEALTH)) {
             return new ScriptWatchHandler(command, logOutput, HealthWatch.SCRIPT_TIMEOUT, _ -> {});
         }
         return (index, result) -> {

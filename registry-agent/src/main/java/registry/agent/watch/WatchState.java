@@ -8,6 +8,7 @@ import java.util.SequencedSet;
 import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import registry.agent.config.WatchType;
 import registry.api.json.Json;
 
 /**
@@ -26,8 +27,8 @@ sealed interface WatchState {
      * @param saved the state that an earlier run stored, or null if there is none
      * @param save the callback that persists the state
      */
-    static WatchState of(String type, @Nullable String saved, Consumer<String> save) {
-        return type.equals("event") ? new SeenEvents(saved, save) : new LastResult();
+    static WatchState of(WatchType type, @Nullable String saved, Consumer<String> save) {
+        return type == WatchType.EVENT ? new SeenEvents(saved, save) : new LastResult();
     }
 
     /**

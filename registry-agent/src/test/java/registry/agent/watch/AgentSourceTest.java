@@ -11,7 +11,7 @@ import registry.common.client.RegistryClient;
 class AgentSourceTest {
     @Test
     void connectionLimitDoesNotMakeNodeLookRemoved() throws Exception {
-        var plan = WatchPlan.of(new WatchDefinition(HealthWatch.TYPE, JsonNodeFactory.instance.objectNode()));
+        var plan = WatchPlan.of(new WatchDefinition("health", JsonNodeFactory.instance.objectNode()));
         try (var agent = new FakeAgent();
                 var client = new RegistryClient(agent.uri(), "")) {
             var source = new AgentSource(client, plan, "");

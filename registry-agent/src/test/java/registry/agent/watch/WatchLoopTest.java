@@ -56,7 +56,7 @@ class WatchLoopTest {
     }
 
     private void run(String json) {
-        run(json, WatchState.of(watch(json).type(), saved.get("w"), seen -> saved.put("w", seen)));
+        run(json, WatchState.of(watch(json).supportedType(), saved.get("w"), seen -> saved.put("w", seen)));
     }
 
     private void run(String json, WatchState state) {

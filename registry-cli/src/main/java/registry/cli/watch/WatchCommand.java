@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 import registry.agent.config.WatchDefinition;
+import registry.agent.config.WatchType;
 import registry.agent.watch.HealthWatch;
 import registry.agent.watch.WatchHandler;
 import registry.agent.watch.WatchLoop;
@@ -41,7 +42,7 @@ public final class WatchCommand {
             KvCommands.requireNormalized(KvCommands.key(flags.get(name)));
         }
         StopSignals.exitSuccessfully();
-        boolean isHealth = watch.type().equals(HealthWatch.TYPE);
+        boolean isHealth = watch.hasType(WatchType.HEALTH);
         // Fail if the agent is unreachable at startup. Later failures are retried. A health watch
         // probes an endpoint that needs no ACL permission.
         JsonNode probe =
