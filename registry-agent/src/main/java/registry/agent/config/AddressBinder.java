@@ -152,21 +152,22 @@ record AddressBinder(Settings settings, HostDefaults hostDefaults, Consumer<Stri
         tagged.put("wan", advertiseWan);
         tagged.put("wan_" + family(advertiseWan), advertiseWan);
         for (String family : List.of("ipv4", "ipv6")) {
-            putFamily(tagged, "lan_" + family, "advertise_addr_" + family);
-            putFamily(tagged, "wan_" + family, "advertise_addr_wan_" + family);
+            putFamily(tagged, "lan_", "advertise_addr_", family);
+            putFamily(tagged, "wan_", "advertise_addr_wan_", family);
         }
         return tagged;
     }
 
-    private void putFamily(SortedMap<String, String> tagged, String tag, String key) {
+    private void putFamily(SortedMap<String, String> tagged, String tagPrefix, String keyPrefix, String family) {
+        String key = keyPrefix + family;
         optionalAddress(key).ifPresent(address -> {
             throwIf(
-                    !key.endsWith(family(address)),
+                    !family(address).equals(family),
                     "%s: \"%s\" is an %s address",
                     key,
                     settings.getString(key),
                     family(address));
-            tagged.put(tag, address);
+            tagged.put(tagPrefix + family, address);
         });
     }
 

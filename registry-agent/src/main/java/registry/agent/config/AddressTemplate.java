@@ -26,8 +26,8 @@ import registry.common.net.IpNetwork;
  */
 record AddressTemplate(String key, HostDefaults host) {
     private static final Pattern ACTION = Pattern.compile("\\{\\{-?(.*?)-?}}", Pattern.DOTALL);
-    private static final Pattern WORD =
-            Pattern.compile("\\s*(\"((?:[^\"\\\\]|\\\\.)*)\"|`([^`]*)`|(\\|)|([^\\s|\"`]+))");
+    private static final Pattern WORD = Pattern.compile(
+            "\\s*(?:\"(?<quoted>(?:[^\"\\\\]|\\\\.)*)\"|`(?<raw>[^`]*)`|(?<pipe>\\|)|(?<bare>[^\\s|\"`]+))");
 
     /** The special-purpose networks of RFC 6890. Templates treat addresses in these networks as private. */
     private static final List<IpNetwork> RFC_6890 =
@@ -136,13 +136,16 @@ record AddressTemplate(String key, HostDefaults host) {
         Matcher word = WORD.matcher(pipeline);
         int position = 0;
         while (position < pipeline.length() && word.find(position) && word.start() == position) {
-            if (word.group(4) != null) {
+            if (word.group("pipe") != null) {
                 steps.add(new ArrayList<>());
             } else {
-                String quoted = word.group(2);
-                String raw = word.group(3);
+                String quoted = word.group("quoted");
+                String raw = word.group("raw");
                 steps.getLast()
-                        .add(quoted != null ? quoted.replaceAll("\\\\(.)", "$1") : raw != null ? raw : word.group(5));
+                        .add(
+                                quoted != null
+                                        ? quoted.replaceAll("\\\\(.)", "$1")
+                                        : raw != null ? raw : word.group("bare"));
             }
             position = word.end();
         }

@@ -178,8 +178,9 @@ public record AgentConfig(
     public record UnixSockets(String user, String group, String mode) {
         public Set<PosixFilePermission> permissions() {
             int bits = Integer.parseInt(mode, 8);
+            // The constants are in the order of their bits, from OWNER_READ (0400) down.
             return Arrays.stream(PosixFilePermission.values())
-                    .filter(permission -> (bits & 0400 >> permission.ordinal()) != 0)
+                    .filter(permission -> (bits & (0400 >> permission.ordinal())) != 0)
                     .collect(Collectors.toSet());
         }
     }

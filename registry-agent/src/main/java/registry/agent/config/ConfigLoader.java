@@ -1,8 +1,8 @@
 package registry.agent.config;
 
 import static java.util.stream.Collectors.groupingBy;
-import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.mapping;
+import static java.util.stream.Collectors.toList;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -51,6 +51,14 @@ public final class ConfigLoader {
              "ui_config": {"enabled": true}}
             """;
 
+    private enum Purpose {
+        /** Loading for use, which stops at the first fatal error. */
+        LOAD,
+        /** A {@link Report}, which lists errors, and also rejects what would break a migration. */
+        REPORT
+    }
+
+    private final Purpose purpose;
     private final ConfigSources sources;
     private final HostDefaults hostDefaults;
     private final List<String> warnings = new ArrayList<>();
@@ -64,13 +72,7 @@ public final class ConfigLoader {
     /** Every service definition, including those that a later one has replaced in {@link #services}. */
     private final List<BoundService> allServices = new ArrayList<>();
 
-    /** Whether the loader serves {@link #report}, and therefore continues after an error. */
-    private boolean isReporting;
-
     private boolean hasUnreadableFile;
-
-    /** The HCL that stands in for the content of a file, by path. */
-    private Map<String, String> drafts = Map.of();
 
     private final List<String> supportedKeys = new ArrayList<>();
     private final Set<String> ignoredKeys = new TreeSet<>();
@@ -94,9 +96,14 @@ public final class ConfigLoader {
     /** The result of {@link #validate}. The configuration is valid if there are no errors. */
     public record Validation(List<String> errors, List<String> warnings) {}
 
-    private ConfigLoader(ConfigSources sources, HostDefaults hostDefaults) {
+    private ConfigLoader(Purpose purpose, ConfigSources sources, HostDefaults hostDefaults) {
+        this.purpose = purpose;
         this.sources = sources;
         this.hostDefaults = hostDefaults;
+    }
+
+    private static ConfigLoader ofFiles(List<String> paths, String format) {
+        return new ConfigLoader(Purpose.LOAD, ConfigSources.files(paths, format), HostDefaults.local());
     }
 
     /**
@@ -109,7 +116,7 @@ public final class ConfigLoader {
     }
 
     static LoadedConfig load(ConfigSources sources, HostDefaults hostDefaults) {
-        return new ConfigLoader(sources, hostDefaults).load();
+        return new ConfigLoader(Purpose.LOAD, sources, hostDefaults).readAndBind(Map.of());
     }
 
     /**
@@ -118,9 +125,7 @@ public final class ConfigLoader {
      * @throws ConfigException for the first error
      */
     public static LoadedConfig loadWithDraft(List<String> paths, String draftPath, String draft) {
-        var loader = new ConfigLoader(ConfigSources.files(paths, ""), HostDefaults.local());
-        loader.drafts = Map.of(draftPath, draft);
-        return loader.load();
+        return ofFiles(paths, "").readAndBind(Map.of(draftPath, draft));
     }
 
     /**
@@ -149,7 +154,7 @@ public final class ConfigLoader {
      * not used, but their keys and value types are validated, as are check and watch definitions.
      */
     public static List<ServiceDefinition> servicesIn(List<String> paths, Consumer<String> warnings) {
-        var loader = new ConfigLoader(ConfigSources.files(paths, ""), HostDefaults.local());
+        ConfigLoader loader = ofFiles(paths, "");
         loader.readAll();
         loader.warnings.forEach(warnings);
         for (BoundService each : loader.allServices) {
@@ -169,7 +174,7 @@ public final class ConfigLoader {
 
     /** Returns the settings of a file under their canonical keys, without its definitions. */
     public static ObjectNode settingsIn(String path) {
-        var loader = new ConfigLoader(ConfigSources.files(List.of(path), ""), HostDefaults.local());
+        ConfigLoader loader = ofFiles(List.of(path), "");
         loader.readAll();
         return loader.merged;
     }
@@ -184,7 +189,7 @@ public final class ConfigLoader {
      * definitions are validated. Otherwise the files must form a complete configuration.
      */
     public static Validation validate(List<String> paths, String format) {
-        var loader = new ConfigLoader(ConfigSources.files(paths, format), HostDefaults.local());
+        ConfigLoader loader = ofFiles(paths, format);
         try {
             loader.readAll();
             boolean hasDefinitions = !loader.services.isEmpty() || !loader.checks.isEmpty();
@@ -221,8 +226,7 @@ public final class ConfigLoader {
      * Configuration errors are added to the report instead of being thrown.
      */
     public static Report report(ConfigSources sources) {
-        var loader = new ConfigLoader(sources, HostDefaults.local());
-        loader.isReporting = true;
+        var loader = new ConfigLoader(Purpose.REPORT, sources, HostDefaults.local());
         AgentConfig config = null;
         try {
             loader.readAll();
@@ -231,7 +235,7 @@ public final class ConfigLoader {
                 config = loader.bindWithOptionalDataDir();
             }
         } catch (ConfigException e) {
-            loader.reportError(e);
+            loader.throwOrReport(e);
         }
         return new Report(
                 loader.errors,
@@ -254,15 +258,15 @@ public final class ConfigLoader {
         return bind(settings).config();
     }
 
-    private void reportError(ConfigException error) {
-        if (!isReporting) {
+    private void throwOrReport(ConfigException error) {
+        if (purpose == Purpose.LOAD) {
             throw error;
         }
         errors.add(String.valueOf(error.getMessage()).strip());
     }
 
-    private LoadedConfig load() {
-        readAll();
+    private LoadedConfig readAndBind(Map<String, String> drafts) {
+        readAll(drafts);
         if (merged.isEmpty() && !sources.paths().isEmpty()) {
             throw new NotConfiguredException(sources.paths());
         }
@@ -277,7 +281,7 @@ public final class ConfigLoader {
                 /* hostAtStartup= */ hostDefaults,
                 /* currentHost= */ hostDefaults,
                 warnings::add,
-                isReporting ? errors::add : warnings::add);
+                purpose == Purpose.REPORT ? errors::add : warnings::add);
         AgentConfig config = binder.bind(definitions);
         rejectForbiddenScripts(config);
         checkHttpsCertificate(config);
@@ -368,6 +372,11 @@ public final class ConfigLoader {
     }
 
     private void readAll() {
+        readAll(Map.of());
+    }
+
+    /** Reads all sources. {@code drafts} has the HCL that stands in for the content of a file, by path. */
+    private void readAll(Map<String, String> drafts) {
         if (sources.devMode()) {
             byte[] defaults = DEV_DEFAULTS.getBytes(StandardCharsets.UTF_8);
             Settings.merge(merged, (ObjectNode) SourceReader.parse("-dev", defaults));
@@ -380,7 +389,7 @@ public final class ConfigLoader {
         values.removeIf(JsonNode::isArray);
         add(new Source("command line", null, /* isHcl= */ false, lists));
         // A report omits the warning about skipped files, because Consul skips the same ones.
-        var reader = new SourceReader(sources.format(), isReporting ? _ -> {} : warnings::add);
+        var reader = new SourceReader(sources.format(), purpose == Purpose.REPORT ? _ -> {} : warnings::add);
         for (String path : sources.paths()) {
             String draft = drafts.get(path);
             if (draft != null) {
@@ -391,7 +400,7 @@ public final class ConfigLoader {
                 try {
                     add(reader.read(file));
                 } catch (ConfigException e) {
-                    reportError(e);
+                    throwOrReport(e);
                     hasUnreadableFile = true;
                 }
             }
@@ -418,9 +427,10 @@ public final class ConfigLoader {
         }
         ineffective.stream()
                 .collect(groupingBy(
-                        each -> each.setting().reason(), LinkedHashMap::new, mapping(KeyUsage::path, joining(", "))))
+                        each -> each.setting().reason(), LinkedHashMap::new, mapping(KeyUsage::path, toList())))
                 .forEach((reason, paths) -> warnings.add("%s: %s %s no effect: %s"
-                        .formatted(source.name(), paths, paths.contains(",") ? "have" : "has", reason)));
+                        .formatted(
+                                source.name(), String.join(", ", paths), paths.size() > 1 ? "have" : "has", reason)));
         var settings = new Settings(tree, SettingsTable.CONFIG);
 
         for (BoundService each : binder.services(settings)) {
@@ -450,16 +460,16 @@ public final class ConfigLoader {
             if (setting.path().matches("(service|check)\\..*")) {
                 return; // DefinitionBinder skips the definition instead.
             }
-            reportError(new ConfigException("failed to parse %s: %s: %s; remove this setting to start the agent"
+            throwOrReport(new ConfigException("failed to parse %s: %s: %s; remove this setting to start the agent"
                     .formatted(finding.source(), finding.path(), setting.reason())));
-        } else if (isReporting && finding.isActive() && MESH_KEYS.contains(setting.path())) {
+        } else if (purpose == Purpose.REPORT && finding.isActive() && MESH_KEYS.contains(setting.path())) {
             errors.add(("%s: %s needs the service mesh, which registry does not have. Move "
                             + "this traffic off the mesh, and remove the setting")
                     .formatted(finding.source(), finding.path()));
         } else if (!setting.isIgnored()) {
             supportedKeys.add(finding.source() + ": " + finding.path());
         } else if (finding.isActive()) {
-            if (isReporting && setting.effect() == Effect.IGNORED) {
+            if (purpose == Purpose.REPORT && setting.effect() == Effect.IGNORED) {
                 ignoredKeys.add(finding.path());
             } else {
                 ineffective.add(finding);

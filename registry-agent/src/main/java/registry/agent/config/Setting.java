@@ -11,13 +11,23 @@ record Setting(
         String path,
         String name,
         ValueType type,
-        String range,
+        Range range,
         boolean positive,
         String defaultValue,
         String flag,
         Effect effect,
         String since,
         String description) {
+
+    /** The inclusive limits of a number or a duration. An empty string means no limit. */
+    record Range(String min, String max) {
+        static final Range UNLIMITED = new Range("", "");
+
+        static Range parse(String text) {
+            String[] limits = text.split("\\.\\.", -1);
+            return new Range(limits[0], limits[1]);
+        }
+    }
 
     enum Effect {
         STARTUP,
@@ -48,8 +58,8 @@ record Setting(
         if (positive && value <= 0) {
             return Long.parseLong(defaultValue);
         }
-        String min = limit(0);
-        String max = limit(1);
+        String min = range.min();
+        String max = range.max();
         boolean tooSmall = !min.isEmpty() && value < Long.parseLong(min);
         boolean tooLarge = !max.isEmpty() && value > Long.parseLong(max);
         throwIf(
@@ -69,15 +79,11 @@ record Setting(
         if (positive && !value.isPositive()) {
             return GoDuration.parse(defaultValue);
         }
-        String min = limit(0);
+        String min = range.min();
         if (!min.isEmpty() && value.compareTo(GoDuration.parse(min)) < 0) {
             throw new ConfigException("%s must be >= %s, is %s"
                     .formatted(path, GoDuration.format(GoDuration.parse(min)), GoDuration.format(value)));
         }
         return value;
-    }
-
-    private String limit(int index) {
-        return range.isEmpty() ? "" : range.split("\\.\\.", -1)[index];
     }
 }

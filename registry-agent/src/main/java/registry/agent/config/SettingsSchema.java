@@ -3,6 +3,7 @@ package registry.agent.config;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.charset.StandardCharsets;
+import registry.agent.config.Setting.Range;
 import registry.agent.config.ValueType.Scalar;
 import registry.agent.config.ValueType.Section;
 import registry.agent.config.ValueType.SectionMap;
@@ -68,8 +69,8 @@ final class SettingsSchema {
             case Scalar.DURATION -> "{\"type\":\"string\",\"pattern\":\"^-?([0-9.]+(ns|us|µs|ms|s|m|h))+$|^0$\"}";
             case Scalar.BOOL -> "{\"type\":\"boolean\"}";
             case Scalar.NUMBER -> "{\"type\":\"number\"}";
-            case Scalar.SERVICE_PORT -> integerSchema("0..65535");
-            case Scalar.PORT -> integerSchema("-1..65535");
+            case Scalar.SERVICE_PORT -> integerSchema(new Range("0", "65535"));
+            case Scalar.PORT -> integerSchema(new Range("-1", "65535"));
             case Scalar.INT -> integerSchema(setting.range());
             case Scalar.TEXTS -> LIST.formatted(TEXT);
             case Scalar.TEXT_MAP -> MAP.formatted(TEXT);
@@ -78,10 +79,10 @@ final class SettingsSchema {
         };
     }
 
-    private static String integerSchema(String range) {
+    private static String integerSchema(Range range) {
         return "{\"type\":\"integer\""
-                + range.replaceFirst("^(-?\\d+)\\.\\.", ",\"minimum\":$1,\"maximum\":")
-                        .replaceFirst(",\"maximum\":$", "")
+                + (range.min().isEmpty() ? "" : ",\"minimum\":" + range.min())
+                + (range.max().isEmpty() ? "" : ",\"maximum\":" + range.max())
                 + "}";
     }
 

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import registry.agent.config.Setting.Effect;
+import registry.agent.config.Setting.Range;
 import registry.agent.config.ValueType.Scalar;
 import registry.agent.config.ValueType.Section;
 import registry.agent.config.ValueType.SectionMap;
@@ -22,11 +23,24 @@ final class SettingsTable {
     /** All keys that a configuration file may contain. */
     static final Section CONFIG = new SettingsTable().section("");
 
-    /**
-     * The lines of {@code settings.txt}, grouped by section name. Each line is split into its columns, without
-     * surrounding whitespace.
-     */
-    private final Map<String, List<String[]>> lines = new LinkedHashMap<>();
+    /** The columns of a line, without surrounding whitespace. */
+    private record Line(
+            String keys,
+            String type,
+            String defaultValue,
+            String flag,
+            String effect,
+            String since,
+            String description) {
+        static Line parse(String text) {
+            String[] columns = text.split("\\|", 7);
+            Arrays.setAll(columns, i -> columns[i].strip());
+            return new Line(columns[0], columns[1], columns[2], columns[3], columns[4], columns[5], columns[6]);
+        }
+    }
+
+    /** The lines of {@code settings.txt}, grouped by section name. */
+    private final Map<String, List<Line>> lines = new LinkedHashMap<>();
 
     private SettingsTable() {
         String section = "";
@@ -35,9 +49,7 @@ final class SettingsTable {
             if (line.startsWith("[")) {
                 section = line.substring(1, line.indexOf(']'));
             } else if (!line.isBlank() && !line.startsWith("#")) {
-                String[] columns = line.split("\\|", 7);
-                Arrays.setAll(columns, i -> columns[i].strip());
-                lines.computeIfAbsent(section, _ -> new ArrayList<>()).add(columns);
+                lines.computeIfAbsent(section, _ -> new ArrayList<>()).add(Line.parse(line));
             }
         }
     }
@@ -60,8 +72,8 @@ final class SettingsTable {
     private Section section(String name) {
         var keys = new LinkedHashMap<String, Setting>();
         String prefix = name.isEmpty() ? "" : name + ".";
-        for (String[] line : lines.getOrDefault(name, List.of())) {
-            String[] spellings = line[0].split(" ", -1);
+        for (Line line : lines.getOrDefault(name, List.of())) {
+            String[] spellings = line.keys().split(" ", -1);
             Setting setting = setting(prefix, spellings[0], line);
             for (String spelling : spellings) {
                 keys.put(normalizeKey(spelling), setting);
@@ -82,7 +94,7 @@ final class SettingsTable {
                                 /* path= */ inner,
                                 /* name= */ key,
                                 type,
-                                /* range= */ "",
+                                Range.UNLIMITED,
                                 /* positive= */ false,
                                 /* defaultValue= */ "",
                                 /* flag= */ "",
@@ -94,10 +106,10 @@ final class SettingsTable {
         return new Section(keys);
     }
 
-    private Setting setting(String prefix, String name, String[] line) {
-        boolean positive = line[1].startsWith("positive ");
-        String[] type = (positive ? line[1].substring("positive ".length()) : line[1]).split(" ", 2);
-        String range = type.length > 1 && type[1].contains("..") ? type[1] : "";
+    private Setting setting(String prefix, String name, Line line) {
+        boolean positive = line.type().startsWith("positive ");
+        String[] type = (positive ? line.type().substring("positive ".length()) : line.type()).split(" ", 2);
+        Range range = type.length > 1 && type[1].contains("..") ? Range.parse(type[1]) : Range.UNLIMITED;
         ValueType valueType = switch (type[0]) {
             case "object" -> section(type[1]);
             case "list" -> new Sections(section(type[1]));
@@ -109,10 +121,10 @@ final class SettingsTable {
                 valueType,
                 range,
                 positive,
-                /* defaultValue= */ line[2],
-                /* flag= */ line[3],
-                Effect.valueOf(line[4].toUpperCase(Locale.ROOT)),
-                /* since= */ line[5],
-                /* description= */ line[6]);
+                line.defaultValue(),
+                line.flag(),
+                Effect.valueOf(line.effect().toUpperCase(Locale.ROOT)),
+                line.since(),
+                line.description());
     }
 }
