@@ -63,9 +63,8 @@ record AuthoritativeAnswers(
         }
     }
 
-    /** Returns {@code DATACENTER.DOMAIN}, the suffix of node and service names. */
-    String datacenterSuffix() {
-        return datacenter + "." + domain;
+    DatacenterZone datacenterZone() {
+        return new DatacenterZone(datacenter, domain);
     }
 
     ResponseBuilder answer(Lookup lookup) {
@@ -86,7 +85,7 @@ record AuthoritativeAnswers(
                 response.groups.addAll(nameServers());
             }
             case Type.AXFR, Type.IXFR -> {
-                return new ResponseBuilder(Rcode.NOTIMP, false);
+                return ResponseBuilder.failure(Rcode.NOTIMP);
             }
             default -> {
                 return answerName(lookup);
@@ -96,7 +95,7 @@ record AuthoritativeAnswers(
     }
 
     ResponseBuilder nxDomain() {
-        var response = new ResponseBuilder(Rcode.NXDOMAIN, true);
+        var response = new ResponseBuilder(Rcode.NXDOMAIN, /* authoritative= */ true);
         response.authority.add(soa());
         return response;
     }
@@ -175,7 +174,7 @@ record AuthoritativeAnswers(
     }
 
     private ResponseBuilder answerService(Lookup lookup, String service, String tag) {
-        List<DnsInstance> all = catalog.instances(service, tag, datacenterSuffix());
+        List<DnsInstance> all = catalog.instances(service, tag, datacenterZone());
         DnsInstance[] chosen = filterInstances(all, tag);
         return chosen.length == 0 && isParent(service, tag, all)
                 ? noData()
@@ -200,7 +199,7 @@ record AuthoritativeAnswers(
     /** Answers with the results of a prepared query, preserving their order. */
     private ResponseBuilder answerPreparedQuery(Lookup lookup, String query) {
         DnsPeer client = lookup.client();
-        var found = catalog.executeQuery(query, config.node().name(), client, datacenterSuffix());
+        var found = catalog.executeQuery(query, config.node().name(), client, datacenterZone());
         DnsInstance[] all = found.instances().toArray(DnsInstance[]::new);
         return all.length == 0 && (query.startsWith("_") || catalog.hasQueryBelow(query))
                 ? noData()
@@ -243,8 +242,8 @@ record AuthoritativeAnswers(
                 break;
             }
             if (response.groups.size() == maxAnswers) {
-                response.exceedsAnswerLimit = maxAnswers == answerLimit;
-                response.exceedsSizeLimit = !response.exceedsAnswerLimit;
+                response.exceededLimit =
+                        maxAnswers == answerLimit ? ResponseBuilder.Limit.ANSWERS : ResponseBuilder.Limit.SIZE;
                 break;
             }
             if (type != Type.SRV) {
@@ -318,7 +317,7 @@ record AuthoritativeAnswers(
     }
 
     private List<ResponseBuilder.Group> nameServers() {
-        List<DnsInstance> servers = catalog.instances(SERVER_SERVICE, "", datacenterSuffix());
+        List<DnsInstance> servers = catalog.instances(SERVER_SERVICE, "", datacenterZone());
         return Arrays.stream(filterInstances(servers, ""))
                 .filter(server -> server.target().ip() != null)
                 .limit(MAX_NAME_SERVERS)

@@ -130,6 +130,7 @@ final class DnsPacket {
     byte[] forwardedQuery(int id, int maxPayloadBytes) {
         ByteBuffer copy = ByteBuffer.wrap(Arrays.copyOf(bytes, length)).putShort((short) id);
         if (optOffset != 0 && summary.getOPT().getPayloadSize() > maxPayloadBytes) {
+            // The payload size follows the type, in place of the class (RFC 6891, section 6.1.2).
             copy.putShort(optOffset + Short.BYTES, (short) maxPayloadBytes);
         }
         return copy.array();

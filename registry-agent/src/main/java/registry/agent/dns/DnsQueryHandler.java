@@ -113,7 +113,7 @@ final class DnsQueryHandler {
                 ? ResponseTruncator.tcp(question.getType())
                 : ResponseTruncator.udp(query, packet.length, client, config);
         if (query.getHeader().getOpcode() != Opcode.QUERY || parsed.questionCount() != 1) {
-            return sizeLimit.encode(query, new ResponseBuilder(Rcode.NOTIMP, false), config);
+            return sizeLimit.encode(query, ResponseBuilder.failure(Rcode.NOTIMP), config);
         }
         try {
             AuthoritativeAnswers zone = zoneOf(question.getName());
@@ -135,7 +135,7 @@ final class DnsQueryHandler {
                 && warningLimiter.allows(e.kind().name());
         log.atLevel(warns ? Level.WARN : Level.DEBUG)
                 .log("failed to read catalog for DNS query: name={} error=\"{}\"", question.getName(), e.text());
-        return new ResponseBuilder(Rcode.SERVFAIL, false);
+        return ResponseBuilder.failure(Rcode.SERVFAIL);
     }
 
     /**
@@ -144,7 +144,7 @@ final class DnsQueryHandler {
      */
     byte @Nullable [] serverFailure(byte[] packet) {
         try {
-            var failed = new ResponseBuilder(Rcode.SERVFAIL, false);
+            var failed = ResponseBuilder.failure(Rcode.SERVFAIL);
             return ResponseTruncator.tcp(Type.A).encode(new DnsPacket(packet).summary(), failed, config);
         } catch (IOException | RuntimeException e) {
             return null;
@@ -181,9 +181,9 @@ final class DnsQueryHandler {
         }
         if (localResponse == null) {
             localResponse = recursors.isConfigured()
-                    ? new ResponseBuilder(Rcode.SERVFAIL, false)
+                    ? ResponseBuilder.failure(Rcode.SERVFAIL)
                     : reverse == null
-                            ? new ResponseBuilder(Rcode.REFUSED, false)
+                            ? ResponseBuilder.failure(Rcode.REFUSED)
                             : zones.getFirst().nxDomain();
         }
         return sizeLimit.encode(query, localResponse, config);
@@ -225,7 +225,9 @@ final class DnsQueryHandler {
                         .findAny()
                         .map(byAddress::get)
                         .orElse(null);
-        return name == null ? null : DnsNames.of(name, keyword, zones.getFirst().datacenterSuffix());
+        return name == null
+                ? null
+                : DnsNames.of(name, keyword, zones.getFirst().datacenterZone().suffix());
     }
 
     /**

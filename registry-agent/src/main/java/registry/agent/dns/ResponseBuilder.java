@@ -12,6 +12,12 @@ import org.xbill.DNS.Record;
 final class ResponseBuilder {
     record Group(Record answer, List<Record> extras) {}
 
+    enum Limit {
+        NONE,
+        ANSWERS,
+        SIZE
+    }
+
     final List<Group> groups = new ArrayList<>();
     final List<Record> authority = new ArrayList<>();
 
@@ -21,11 +27,8 @@ final class ResponseBuilder {
     final int rcode;
     final boolean authoritative;
 
-    /** Whether answers were omitted because the response had reached the maximum number of answers. */
-    boolean exceedsAnswerLimit;
-
-    /** Whether answers were omitted because they could not fit in the message. */
-    boolean exceedsSizeLimit;
+    /** The limit because of which answers were omitted. */
+    Limit exceededLimit = Limit.NONE;
 
     ResponseBuilder() {
         this(Rcode.NOERROR, true);
@@ -34,6 +37,10 @@ final class ResponseBuilder {
     ResponseBuilder(int rcode, boolean authoritative) {
         this.rcode = rcode;
         this.authoritative = authoritative;
+    }
+
+    static ResponseBuilder failure(int rcode) {
+        return new ResponseBuilder(rcode, /* authoritative= */ false);
     }
 
     void add(Record answer) {

@@ -93,12 +93,13 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
      */
     byte[] encode(Message query, ResponseBuilder response, AgentConfig.Dns config) {
         int keep = response.groups.size();
-        boolean droppedAnswers = response.exceedsSizeLimit;
+        boolean droppedAnswers = response.exceededLimit == ResponseBuilder.Limit.SIZE;
         boolean minimal = droppedAnswers;
         while (true) {
             boolean truncated = droppedAnswers
                     ? alwaysSetsTc || config.responseSize().enableTruncate()
-                    : response.exceedsAnswerLimit && config.responseSize().enableTruncate();
+                    : response.exceededLimit == ResponseBuilder.Limit.ANSWERS
+                            && config.responseSize().enableTruncate();
             byte[] wire = wire(message(query, response, keep, minimal, truncated, config), config);
             if (wire.length <= maxBytes) {
                 return wire;

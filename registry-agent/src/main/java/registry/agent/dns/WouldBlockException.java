@@ -2,7 +2,7 @@ package registry.agent.dns;
 
 /** A signal that a query cannot be answered from memory and must be retried by a handler that may block. */
 final class WouldBlockException extends RuntimeException {
-    static final WouldBlockException INSTANCE = new WouldBlockException();
+    static final WouldBlockException CATALOG_QUERY = new WouldBlockException();
 
     /**
      * The exception for a slow query, which is a query that needs a recursor or has to read all service instances. Slow

@@ -73,6 +73,6 @@ class DnsCatalogCacheTest {
     }
 
     private static List<DnsInstance> lookUp(DnsCatalogCache cache, String service) {
-        return cache.instances(service, "", "dc1.consul");
+        return cache.instances(service, "", new DatacenterZone("dc1", "consul"));
     }
 }
