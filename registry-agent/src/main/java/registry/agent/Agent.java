@@ -356,7 +356,7 @@ public final class Agent implements AgentControl, AutoCloseable {
      * {@link #metrics}, because the components that provide them are created later.
      */
     private void readGauges(Metrics.Gauges.Sink sink) {
-        new ClusterGauges(cluster.membership, this::stats, config.node().datacenter()).read(sink);
+        new ClusterGauges(cluster.membership, cluster.server, config.node().datacenter()).read(sink);
         Duration toleratedPause = config.gossip().failureTimeouts().toleratedPause();
         sink.put("gossip.tolerated_pause", (double) toleratedPause.toMillis());
         certificates.read(sink);

@@ -7,11 +7,15 @@ import registry.common.os.TextFiles;
 
 /** The help texts in {@code metrics.txt}, which are loaded at the first Prometheus scrape. */
 final class MetricHelp {
+    private static final int NAME_COLUMN = 0;
+    private static final int HELP_COLUMN = 3;
+
     private static final Map<String, String> HELP_BY_NAME = TextFiles.resource(MetricHelp.class, "metrics.txt")
             .lines()
             .filter(line -> !line.startsWith("#") && line.contains("|"))
             .map(line -> line.split("\\|", -1))
-            .collect(Collectors.toMap(columns -> columns[0].strip(), columns -> columns[3].strip()));
+            .collect(
+                    Collectors.toMap(columns -> columns[NAME_COLUMN].strip(), columns -> columns[HELP_COLUMN].strip()));
 
     private MetricHelp() {}
 

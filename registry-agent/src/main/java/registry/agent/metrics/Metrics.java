@@ -211,24 +211,26 @@ public final class Metrics {
     /**
      * A value to send to statsd.
      *
+     * @param nameWithoutHost differs from {@code name} only for a gauge
      * @param type the statsd type: {@code g} for a gauge, {@code c} for a counter or {@code ms} for a timer. If only
      *     some of a timer's values are sent, the sample rate is appended, as in {@code ms|@0.5}.
      */
-    record Value(String name, SortedMap<String, String> labels, double value, String type) {}
+    record Value(String name, String nameWithoutHost, SortedMap<String, String> labels, double value, String type) {}
 
     /** Returns the counters and samples of the last completed interval, and the current gauges. */
     List<Value> values() {
         long reportedInterval = clock.millis() / INTERVAL_MILLIS - 1;
         var values = new ArrayList<Value>();
-        gauges().forEach(gauge -> values.add(new Value(gauge.name(), gauge.labels(), gauge.value(), "g")));
+        readGauges((name, value, labels) -> values.add(
+                new Value(gaugeName(name), prefixed(name), name(name, labels).labelMap(), value, "g")));
         intervals(counters, reportedInterval)
-                .forEach(all -> values.add(new Value(all.name(), all.labels(), all.sum(), "c")));
+                .forEach(all -> values.add(new Value(all.name(), all.name(), all.labels(), all.sum(), "c")));
         samples.forEach((name, series) -> {
             int count = series.window(reportedInterval).count();
             double[] sample = series.sample(Math.min(count, MAX_STATSD_VALUES));
             String type = sample.length < count ? "ms|@" + (double) sample.length / count : "ms";
             for (double value : sample) {
-                values.add(new Value(name.text(), name.labelMap(), value, type));
+                values.add(new Value(name.text(), name.text(), name.labelMap(), value, type));
             }
         });
         return values;
@@ -265,13 +267,18 @@ public final class Metrics {
 
     private List<Gauge> gauges() {
         var list = new ArrayList<Gauge>();
-        String host = hasDestination() ? telemetry.host() : "";
-        Gauges.Sink sink = (name, value, labels) -> {
-            String full = prefixed(host.isEmpty() ? name : host + "." + name);
-            list.add(new Gauge(full, value, name(name, labels).labelMap()));
-        };
-        gauges.forEach(source -> source.read(sink));
+        readGauges((name, value, labels) ->
+                list.add(new Gauge(gaugeName(name), value, name(name, labels).labelMap())));
         return list;
+    }
+
+    private void readGauges(Gauges.Sink sink) {
+        gauges.forEach(source -> source.read(sink));
+    }
+
+    private String gaugeName(String name) {
+        String host = hasDestination() ? telemetry.host() : "";
+        return prefixed(host.isEmpty() ? name : host + "." + name);
     }
 
     public String prometheus() {

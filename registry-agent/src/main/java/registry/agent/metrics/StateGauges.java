@@ -4,6 +4,7 @@ import java.util.List;
 import registry.api.ApiException;
 import registry.api.AutopilotState;
 import registry.api.HealthSummary;
+import registry.api.HealthSummary.State;
 import registry.api.json.Json;
 import registry.rpc.Consistency;
 import registry.rpc.Credential;
@@ -62,15 +63,15 @@ public record StateGauges(Server server, String datacenter) implements Metrics.G
     /** Reports whether the cluster is healthy, and how many services are down, flapping, degraded or in maintenance. */
     private void readHealth(Sink sink) throws InterruptedException {
         HealthSummary summary = Json.read(server.call(SUMMARY).body(), HealthSummary.class);
-        sink.put("health.healthy", summary.state() == HealthSummary.State.HEALTHY ? 1 : 0);
-        for (var state : List.of("down", "flapping", "degraded", "maintenance")) {
+        sink.put("health.healthy", summary.state() == State.HEALTHY ? 1 : 0);
+        for (var state : List.of(State.DOWN, State.FLAPPING, State.DEGRADED, State.MAINTENANCE)) {
             sink.put(
                     "health.services",
                     summary.serviceStates().stream()
-                            .filter(service -> service.state().jsonValue().equals(state))
+                            .filter(service -> service.state() == state)
                             .count(),
                     "state",
-                    state);
+                    state.jsonValue());
         }
     }
 }

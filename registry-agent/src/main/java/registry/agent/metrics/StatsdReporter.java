@@ -37,8 +37,6 @@ public final class StatsdReporter implements AutoCloseable {
 
     private final Metrics metrics;
     private final MetricsTargets to;
-    private final String host;
-    private final String prefix;
     private final Loop loop = new Loop("metrics-sender", Clock.PLATFORM, _ -> report());
     private boolean failing;
 
@@ -46,8 +44,6 @@ public final class StatsdReporter implements AutoCloseable {
     public StatsdReporter(Metrics metrics, Telemetry telemetry) {
         this.metrics = metrics;
         this.to = telemetry.targets();
-        this.host = telemetry.host();
-        this.prefix = telemetry.prefix().isEmpty() ? "" : telemetry.prefix() + ".";
         Clock.PLATFORM.after(untilEndOfInterval(), loop::start);
     }
 
@@ -125,25 +121,22 @@ public final class StatsdReporter implements AutoCloseable {
 
     /** Formats a statsd line, with the label values appended to the name. */
     private static String line(Metrics.Value value) {
-        return line(Metrics.flattenLabels(value.name(), value.labels()), value);
+        return line(Metrics.flattenLabels(value.name(), value.labels()), value, "");
     }
 
-    private static String line(String name, Metrics.Value value) {
+    private static String line(String name, Metrics.Value value, String suffix) {
         String sanitized = name.replaceAll("[:| \n]", "_");
-        return String.format(Locale.ROOT, "%s:%f|%s\n", sanitized, value.value(), value.type());
+        return String.format(Locale.ROOT, "%s:%f|%s%s\n", sanitized, value.value(), value.type(), suffix);
     }
 
     /**
-     * Formats a DogStatsD line, in which the labels are sent as tags. The host name is removed from the metric name,
-     * because DogStatsD adds the host to each metric itself.
+     * Formats a DogStatsD line, in which the labels are sent as tags. The metric name omits the host name, because
+     * DogStatsD adds the host to each metric itself.
      */
     private String taggedLine(Metrics.Value value) {
         var tags = new ArrayList<>(to.tags());
         value.labels().forEach((name, text) -> tags.add(name + ":" + text));
-        String name = value.name();
-        boolean hasHost = value.type().equals("g") && !host.isEmpty();
-        String line = line(hasHost ? prefix + name.substring(prefix.length() + host.length() + 1) : name, value);
-        return tags.isEmpty() ? line : line.strip() + "|#" + String.join(",", tags) + "\n";
+        return line(value.nameWithoutHost(), value, tags.isEmpty() ? "" : "|#" + String.join(",", tags));
     }
 
     @Override
