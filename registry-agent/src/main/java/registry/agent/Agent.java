@@ -101,7 +101,7 @@ public final class Agent implements AgentControl, AutoCloseable {
      *     message is intended for the user.
      */
     public static int run(ConfigSources sources) {
-        var signals = new Signals();
+        Signals signals = Signals.installStartupHandlers();
         LoadedConfig loaded = ConfigLoader.load(sources);
         AgentConfig config = loaded.config();
         // On a server with a large heap, forking would delay requests; see docs/internals/performance.md.

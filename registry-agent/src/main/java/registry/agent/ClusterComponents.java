@@ -58,6 +58,7 @@ import registry.server.rpc.LeaderForwarder;
 final class ClusterComponents {
     private static final Logger log = LoggerFactory.getLogger(ClusterComponents.class);
     private static final Duration LEAVE_TIMEOUT = Duration.ofSeconds(4);
+    private static final int FATAL_ERROR_EXIT_CODE = 4;
 
     private final AgentConfig config;
     final GossipMembership membership;
@@ -184,7 +185,7 @@ final class ClusterComponents {
     private static void halt(String reason) {
         System.err.println("==> fatal error, stopping server immediately: " + reason);
         AsyncLogStream.awaitWritten();
-        Runtime.getRuntime().halt(4);
+        Runtime.getRuntime().halt(FATAL_ERROR_EXIT_CODE);
     }
 
     private LeaderForwarder createForwarder(

@@ -23,12 +23,16 @@ public final class Signals {
 
     private final CompletableFuture<Actions> started = new CompletableFuture<>();
 
+    private Signals() {}
+
     /** Installs the SIGHUP, SIGUSR1 and SIGALRM handlers. Call this before reading the configuration. */
-    public Signals() {
-        install("HUP", () -> started.join().reload().run());
-        install("USR1", () -> started.join().logMetrics().run());
+    public static Signals installStartupHandlers() {
+        var signals = new Signals();
+        install("HUP", () -> signals.started.join().reload().run());
+        install("USR1", () -> signals.started.join().logMetrics().run());
         // Consul ignores this signal, which supervisors such as runit can send.
         install("ALRM", () -> {});
+        return signals;
     }
 
     /** Installs the SIGINT and SIGTERM handlers, which request an orderly shutdown. */

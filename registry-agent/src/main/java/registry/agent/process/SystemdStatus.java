@@ -84,7 +84,7 @@ public final class SystemdStatus implements AutoCloseable {
         // Ping well before the watchdog timeout, so that a slightly late ping still arrives in time.
         long pingIntervalNanos = watchdog / 3;
         systemd.status(text.get());
-        if (ready && watchdog > 0 && nowNanos - lastPingNanos >= pingIntervalNanos && isAlive(pingIntervalNanos)) {
+        if (ready && watchdog > 0 && nowNanos - lastPingNanos >= pingIntervalNanos && checkApi(pingIntervalNanos)) {
             systemd.alive();
             lastPingNanos = nowNanos;
         }
@@ -96,9 +96,9 @@ public final class SystemdStatus implements AutoCloseable {
         return watchdog == 0 ? STATUS_INTERVAL : Duration.ofNanos(Math.min(STATUS_INTERVAL.toNanos(), watchdog / 6));
     }
 
-    private boolean isAlive(long timeoutNanos) {
+    private boolean checkApi(long timeoutNanos) {
         RegistryClient client = api;
-        if (client == null || isResponsive(client, Duration.ofNanos(timeoutNanos))) {
+        if (client == null || probe(client, Duration.ofNanos(timeoutNanos))) {
             return true;
         }
         log.warn(
@@ -108,11 +108,11 @@ public final class SystemdStatus implements AutoCloseable {
     }
 
     /**
-     * Returns whether the HTTP API is responsive. Only a refused connection or a timeout counts as unresponsive. Any
-     * other outcome counts as responsive, even if the request is rejected by a limit or because the endpoint is
-     * blocked.
+     * Sends a request, and returns whether the HTTP API is responsive. Only a refused connection or a timeout counts as
+     * unresponsive. Any other outcome counts as responsive, even if the request is rejected by a limit or because the
+     * endpoint is blocked.
      */
-    static boolean isResponsive(RegistryClient api, Duration timeout) {
+    static boolean probe(RegistryClient api, Duration timeout) {
         try {
             // Use an endpoint that requires no ACL token. Resolving a token would make this check
             // depend on the servers being reachable.

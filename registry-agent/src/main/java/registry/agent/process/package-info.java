@@ -1,4 +1,4 @@
-/** The agent's integration with the operating system: signals, shutdown, systemd, name resolution and heap size. */
+/** The agent's integration with the operating system: signals, shutdown, systemd and name resolution. */
 @NullMarked
 package registry.agent.process;
 

@@ -64,7 +64,7 @@ class SystemdStatusTest {
         try (var stuck = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
             var api = RegistryClient.shortLived(
                     URI.create("http://127.0.0.1:" + stuck.getLocalPort()), Map.of(), ClientTls.DEFAULT);
-            assertThat(SystemdStatus.isResponsive(api, Duration.ofMillis(50))).isFalse();
+            assertThat(SystemdStatus.probe(api, Duration.ofMillis(50))).isFalse();
             Thread.ofVirtual().start(() -> {
                 try {
                     while (true) {
@@ -74,7 +74,7 @@ class SystemdStatusTest {
                     // The test has ended.
                 }
             });
-            assertThat(SystemdStatus.isResponsive(api, Duration.ofSeconds(30)))
+            assertThat(SystemdStatus.probe(api, Duration.ofSeconds(30)))
                     .as("a connection that is closed by a limit counts as a response")
                     .isTrue();
         }
