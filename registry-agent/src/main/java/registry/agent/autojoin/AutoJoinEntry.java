@@ -63,7 +63,7 @@ public final class AutoJoinEntry {
     }
 
     public boolean runsCommand() {
-        return name.startsWith(EXEC);
+        return source instanceof CommandSource;
     }
 
     /**

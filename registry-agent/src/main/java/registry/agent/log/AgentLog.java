@@ -79,8 +79,8 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
 
     private static final Pattern CONTROL_CHARACTERS = Pattern.compile("[\\x00-\\x1f\\x7f-\\x9f]");
 
-    /** The name of the context property that holds the configured level. */
-    private static final String LEVEL_PROPERTY = "registry.log_level";
+    /** The name of the context object that holds the configured {@link Level}. */
+    private static final String LEVEL_KEY = "registry.log_level";
 
     /** The name of the context object that holds the {@link RotatingFile}, if there is one. */
     private static final String FILE_KEY = "registry.log_file";
@@ -174,12 +174,12 @@ public final class AgentLog extends ContextAwareBase implements Configurator {
     }
 
     private static void setLevel(LoggerContext context, Level level) {
-        context.putProperty(LEVEL_PROPERTY, level.toString());
+        context.putObject(LEVEL_KEY, level);
         applyLevels(context);
     }
 
     private static Level configured(Context context) {
-        return Level.toLevel(context.getProperty(LEVEL_PROPERTY), Level.WARN);
+        return context.getObject(LEVEL_KEY) instanceof Level level ? level : Level.WARN;
     }
 
     /**
