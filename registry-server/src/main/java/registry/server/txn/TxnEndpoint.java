@@ -99,13 +99,13 @@ public record TxnEndpoint(
             kv = new Txn.Kv(kv.verb(), kv.key(), kv.value(), kv.flags(), kv.index(), Keys.fold(kv.session()));
         }
         Txn.ServiceOp service = op.service();
-        if (service != null && isDelete(service.verb())) {
+        if (service != null && CatalogVerb.of(service.verb()).isDelete()) {
             String id = CatalogPermissions.idOf(service.service());
             service = new Txn.ServiceOp(
                     service.verb(), service.node(), service.service().with(s -> s.id = id));
         }
         Txn.CheckOp check = op.check();
-        if (check != null && isDelete(check.verb())) {
+        if (check != null && CatalogVerb.of(check.verb()).isDelete()) {
             String id = CatalogPermissions.idOf(check.check());
             check = new Txn.CheckOp(check.verb(), check.check().with(c -> c.checkId = id));
         }
@@ -151,7 +151,8 @@ public record TxnEndpoint(
         if (!failures.isEmpty()) {
             return TxnResult.failed(failures);
         }
-        if (txn.ops().stream().anyMatch(op -> op.kv() != null && op.kv().verb().startsWith("get"))) {
+        if (txn.ops().stream()
+                .anyMatch(op -> op.kv() != null && KvVerb.of(op.kv().verb()).returnsValues())) {
             TxnResult trial = TxnExecutor.run(new Tx(state, state.index(), state.time()), complete);
             if (ReadThrottle.run(request, throttle -> exceedsResultLimit(trial, caller, throttle))) {
                 throw new ApiException(
@@ -207,22 +208,22 @@ public record TxnEndpoint(
     }
 
     private Txn.Op complete(Txn.Op op) {
-        if (op.kv() != null && op.kv().key().isEmpty() && !op.kv().verb().equals("delete-tree")) {
+        if (op.kv() != null && op.kv().key().isEmpty() && KvVerb.of(op.kv().verb()) != KvVerb.DELETE_TREE) {
             throw ApiException.rejected("Must provide key");
         }
         Txn.NodeOp node = op.node();
-        if (node != null && isUpsert(node.verb())) {
+        if (node != null && CatalogVerb.of(node.verb()).isUpsert()) {
             node = new Txn.NodeOp(node.verb(), validator.complete(node.node()));
-        } else if (node != null && isDelete(node.verb())) {
+        } else if (node != null && CatalogVerb.of(node.verb()).isDelete()) {
             RegistrationValidator.checkNodeReference(node.node());
         }
         Txn.ServiceOp service = op.service();
-        if (service != null && isUpsert(service.verb())) {
+        if (service != null && CatalogVerb.of(service.verb()).isUpsert()) {
             service = new Txn.ServiceOp(
                     service.verb(), service.node(), validator.complete(service.node(), service.service()));
         }
         Txn.CheckOp check = op.check();
-        if (check != null && isUpsert(check.verb())) {
+        if (check != null && CatalogVerb.of(check.verb()).isUpsert()) {
             String type = check.check().type();
             check = new Txn.CheckOp(
                     check.verb(),
@@ -233,14 +234,5 @@ public record TxnEndpoint(
                             .with(c -> c.type = type));
         }
         return new Txn.Op(op.kv(), node, service, check);
-    }
-
-    /** Returns whether a catalog verb creates or updates its object. */
-    private static boolean isUpsert(String verb) {
-        return verb.equals("set") || verb.equals("cas");
-    }
-
-    private static boolean isDelete(String verb) {
-        return verb.equals("delete") || verb.equals("delete-cas");
     }
 }

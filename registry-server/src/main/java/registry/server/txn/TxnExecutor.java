@@ -73,7 +73,8 @@ final class TxnExecutor {
             Node existing = stored(nodeOp);
             run(
                     nodeOp.verb(),
-                    "node " + quoted(node.node()),
+                    "node",
+                    quoted(node.node()),
                     node.modifyIndex(),
                     () -> Optional.ofNullable(stored(nodeOp)).map(Row::of),
                     changes -> changes.put(node),
@@ -83,7 +84,8 @@ final class TxnExecutor {
             NodeService service = op.service().service();
             run(
                     op.service().verb(),
-                    "service %s on node %s".formatted(quoted(service.id()), quoted(node)),
+                    "service",
+                    "%s on node %s".formatted(quoted(service.id()), quoted(node)),
                     service.modifyIndex(),
                     () -> Optional.ofNullable(CatalogTable.instance(tx, node, service.id()))
                             .map(instance -> Row.of(instance.service())),
@@ -94,7 +96,8 @@ final class TxnExecutor {
             String node = check.node();
             run(
                     op.check().verb(),
-                    "check %s on node %s".formatted(quoted(check.checkId()), quoted(node)),
+                    "check",
+                    "%s on node %s".formatted(quoted(check.checkId()), quoted(node)),
                     expectedIndex(check),
                     () -> Optional.ofNullable(CatalogTable.check(tx, node, check.checkId()))
                             .map(Row::of),
@@ -123,42 +126,58 @@ final class TxnExecutor {
     /**
      * Runs an operation on a node, service or check.
      *
-     * @param name the description of the row, for error messages
+     * @param kind the kind of row, for error messages
+     * @param name the row's name, for error messages
      * @param expected the ModifyIndex for check-and-set verbs. 0 means that the row must not exist, so
      *     {@code delete-cas} with 0 always fails.
      */
     private void run(
             String verb,
+            String kind,
             String name,
             long expected,
             Supplier<Optional<Row>> stored,
             Consumer<CatalogChanges> put,
             CatalogDeregistration target) {
         Optional<Row> before = stored.get();
-        boolean deletes = verb.startsWith("delete");
-        if (verb.equals("get") && before.isEmpty()) {
-            throw ApiException.rejected(name + " doesn't exist");
-        }
-        if (verb.endsWith("cas")
-                && (expected != before.map(Row::modifyIndex).orElse(0L) || (deletes && before.isEmpty()))) {
-            throw ApiException.rejected("failed to %s %s, index is stale", deletes ? "delete" : "set", name);
-        }
-        switch (verb) {
-            case "get" -> {}
-            case "set", "cas" -> put.accept(new CatalogChanges(tx));
-            case "delete", "delete-cas" -> {
+        String subject = kind + " " + name;
+        switch (CatalogVerb.of(verb)) {
+            case GET -> {
+                if (before.isEmpty()) {
+                    throw ApiException.rejected(subject + " doesn't exist");
+                }
+            }
+            case SET -> put.accept(new CatalogChanges(tx));
+            case CAS -> {
+                requireIndex(subject, before, expected, /* deletes= */ false);
+                put.accept(new CatalogChanges(tx));
+            }
+            case DELETE -> {
                 // Deregister only a row that exists. Otherwise, an operation with an empty service
                 // ID or check ID would deregister the whole node.
                 if (before.isPresent()) {
                     new CatalogChanges(tx).deregister(target);
                 }
             }
-            default -> {
-                String kind = name.substring(0, name.indexOf(' '));
+            case DELETE_CAS -> {
+                requireIndex(subject, before, expected, /* deletes= */ true);
+                new CatalogChanges(tx).deregister(target);
+            }
+            case UNKNOWN -> {
+                // A misspelled check-and-set reports a stale index first. Logged commands must keep this result.
+                if (verb.endsWith("cas")) {
+                    requireIndex(subject, before, expected, verb.startsWith("delete"));
+                }
                 throw ApiException.rejected("unknown %s verb %s", kind, quoted(verb));
             }
         }
         stored.get().ifPresent(this::add);
+    }
+
+    private static void requireIndex(String subject, Optional<Row> before, long expected, boolean deletes) {
+        if (expected != before.map(Row::modifyIndex).orElse(0L) || (deletes && before.isEmpty())) {
+            throw ApiException.rejected("failed to %s %s, index is stale", deletes ? "delete" : "set", subject);
+        }
     }
 
     /**
@@ -168,15 +187,16 @@ final class TxnExecutor {
     private @Nullable Node stored(Txn.NodeOp op) {
         String id = op.node().id();
         Node sameName = CatalogTable.node(tx, op.node().node());
-        return id.isEmpty() || (sameName != null && op.verb().equals("cas")) ? sameName : CatalogTable.nodeById(tx, id);
+        boolean isCas = CatalogVerb.of(op.verb()) == CatalogVerb.CAS;
+        return id.isEmpty() || (sameName != null && isCas) ? sameName : CatalogTable.nodeById(tx, id);
     }
 
     private void run(Txn.Kv op) {
         String key = quoted(op.key());
-        switch (op.verb()) {
-            case "set" -> write(op, Verb.SET, "");
-            case "cas" -> write(op, Verb.CAS, "failed to set key %s, index is stale".formatted(key));
-            case "lock" -> {
+        switch (KvVerb.of(op.verb())) {
+            case SET -> write(op, Verb.SET, "");
+            case CAS -> write(op, Verb.CAS, "failed to set key %s, index is stale".formatted(key));
+            case LOCK -> {
                 requireSession(op);
                 Keys.requireUuid(op.session(), "failed session lookup");
                 write(
@@ -187,30 +207,30 @@ final class TxnExecutor {
                                         : "failed to lock key %s, lock is already held")
                                 .formatted(key));
             }
-            case "unlock" -> {
+            case UNLOCK -> {
                 requireSession(op);
                 write(
                         op,
                         Verb.UNLOCK,
                         "failed to unlock key %s, lock isn't held, or is held by another session".formatted(key));
             }
-            case "delete" -> apply(op, Verb.DELETE);
-            case "delete-tree" -> apply(op, Verb.DELETE_TREE);
-            case "delete-cas" -> {
+            case DELETE -> apply(op, Verb.DELETE);
+            case DELETE_TREE -> apply(op, Verb.DELETE_TREE);
+            case DELETE_CAS -> {
                 if (!apply(op, Verb.DELETE_CAS)) {
                     throw ApiException.rejected("failed to delete key %s, index is stale", key);
                 }
             }
-            case "get" -> add(Row.of(required(op, "")));
-            case "get-or-empty" -> {
+            case GET -> add(Row.of(required(op, "")));
+            case GET_OR_EMPTY -> {
                 KvPair pair = KvTable.get(tx, op.key());
                 add(Row.of(pair == null ? new KvPair(0, op.key(), 0, null, null, 0, 0) : pair));
             }
-            case "get-tree" -> {
+            case GET_TREE -> {
                 Collection<KvPair> pairs = KvTable.list(tx, op.key());
                 results.add(() -> pairs.stream().map(Row::of));
             }
-            case "check-index" -> {
+            case CHECK_INDEX -> {
                 KvPair pair = required(op, "failed to check index, ");
                 if (pair.modifyIndex() != op.index()) {
                     throw ApiException.rejected(
@@ -219,7 +239,7 @@ final class TxnExecutor {
                 }
                 add(Row.of(pair.withoutValue()));
             }
-            case "check-session" -> {
+            case CHECK_SESSION -> {
                 KvPair pair = required(op, "failed to check session, ");
                 String holder = pair.session() == null ? "" : pair.session();
                 if (!holder.equals(op.session())) {
@@ -229,12 +249,12 @@ final class TxnExecutor {
                 }
                 add(Row.of(pair.withoutValue()));
             }
-            case "check-not-exists" -> {
+            case CHECK_NOT_EXISTS -> {
                 if (KvTable.get(tx, op.key()) != null) {
                     throw ApiException.rejected("key %s exists", key);
                 }
             }
-            default -> throw ApiException.rejected("unknown KV verb " + quoted(op.verb()));
+            case UNKNOWN -> throw ApiException.rejected("unknown KV verb " + quoted(op.verb()));
         }
     }
 
