@@ -4,15 +4,16 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import registry.api.AclGrants;
+import registry.api.AclPolicy;
 import registry.api.AclReplication;
 import registry.api.AclRole;
 import registry.api.AclToken;
@@ -80,10 +81,10 @@ public record AclEndpoint(
     public static final List<ServerRoute<AclEndpoint>> ROUTES = List.of(
             read("/v1/acl/token/self", null, AclEndpoint::self, "expanded"),
             read("/v1/acl/token/", READ, AclEndpoint::token, "expanded"),
-            read("/v1/acl/policy/", READ, (_, request) -> policy(request.name(), "")),
-            read("/v1/acl/policy/name/", READ, (_, request) -> policy("", request.name())),
-            read("/v1/acl/role/", READ, (_, request) -> role(request.name(), "")),
-            read("/v1/acl/role/name/", READ, (_, request) -> role("", request.name())),
+            read("/v1/acl/policy/", READ, (_, request) -> policy(byId(AclTables.POLICIES, request))),
+            read("/v1/acl/policy/name/", READ, (_, request) -> policy(byName(AclObjects.POLICY, request))),
+            read("/v1/acl/role/", READ, (_, request) -> role(byId(AclTables.ROLES, request))),
+            read("/v1/acl/role/name/", READ, (_, request) -> role(byName(AclObjects.ROLE, request))),
             read(
                     "/v1/acl/tokens",
                     READ,
@@ -219,8 +220,7 @@ public record AclEndpoint(
 
     /** Proposes a command and returns the stored object, or {@code true} for a deletion. */
     private JsonNode propose(AclOp<?> op) {
-        return AclObjects.withApiSpelling(
-                Json.tree(proposer.propose(op).toString().getBytes(StandardCharsets.UTF_8)));
+        return AclObjects.resultToResponseJson(proposer.propose(op).toString());
     }
 
     /** Creates the first management token. The response repeats the secret in the legacy field {@code ID}. */
@@ -382,8 +382,9 @@ public record AclEndpoint(
                 (state, caller) -> AclTables.tokens(state).stream()
                         .filter(token -> matchesService(token, request.first("servicename")))
                         .filter(token -> matchesAuthMethod(token, request.first("authmethod")))
+                        .filter(token -> matchesPolicy(state, token.grants(), request.first("policy")))
+                        .filter(token -> matchesLink(state, AclObjects.ROLE, token.roles(), request.first("role")))
                         .map(token -> AclObjects.toResponseJson(state, token))
-                        .filter(token -> matchesFilters(token, request))
                         .map(token -> caller.allows(WRITE) ? token : hideSecret(token))
                         .toList());
     }
@@ -392,8 +393,14 @@ public record AclEndpoint(
         return method.isEmpty() || method.equalsIgnoreCase(token.authMethod());
     }
 
-    private static boolean matchesFilters(ObjectNode token, ServerRequest request) {
-        return linksTo(token, "Policies", request.first("policy")) && linksTo(token, "Roles", request.first("role"));
+    private static boolean matchesPolicy(State state, AclGrants grants, String id) {
+        return matchesLink(state, AclObjects.POLICY, grants.policies(), id);
+    }
+
+    private static boolean matchesLink(State state, AclObjects.Kind<?> kind, List<AclGrants.Link> links, String id) {
+        return id.isEmpty()
+                || kind.currentLinks(state, links).stream()
+                        .anyMatch(link -> link.id().equals(Keys.fold(id)));
     }
 
     private static boolean matchesService(AclToken token, String service) {
@@ -407,11 +414,6 @@ public record AclEndpoint(
     private static ObjectNode hideSecret(ObjectNode token) {
         token.put("SecretID", "<hidden>").put("Hash", "");
         return token.put("Hash", Sha256.newDigest().digest(Json.write(token)));
-    }
-
-    /** Returns whether the list {@code listName} has a link with the given ID. Returns true if the ID is empty. */
-    private static boolean linksTo(JsonNode object, String listName, String id) {
-        return id.isEmpty() || object.path(listName).findValuesAsText("ID").contains(Keys.fold(id));
     }
 
     /** Returns the object, or a 403 "ACL not found" response if the object is null, as Consul 1.9.8 does. */
@@ -499,13 +501,16 @@ public record AclEndpoint(
                         .toList());
     }
 
-    private static <R> @Nullable R find(AclObjects.Kind<R> kind, State state, String id, String name) {
-        return kind.find(state, Keys.fold(id), id.isEmpty() ? kind.storedName(state, name) : "");
+    private static <R> Function<State, @Nullable R> byId(TableDef<R> table, ServerRequest request) {
+        return state -> state.get(table, Keys.fold(request.name()));
     }
 
-    /** Reads a policy by ID, or by name if the ID is empty. */
-    private static ReadPlan policy(String id, String name) {
-        return read(AclTables.POLICIES.name(), (state, _) -> orNotFound(find(AclObjects.POLICY, state, id, name)));
+    private static <R> Function<State, @Nullable R> byName(AclObjects.Kind<R> kind, ServerRequest request) {
+        return state -> kind.named(state, kind.storedName(state, request.name()));
+    }
+
+    private static ReadPlan policy(Function<State, @Nullable AclPolicy> lookup) {
+        return read(AclTables.POLICIES.name(), (state, _) -> orNotFound(lookup.apply(state)));
     }
 
     /** Serves {@code /v1/acl/roles}, optionally filtered by {@code policy}. */
@@ -513,17 +518,15 @@ public record AclEndpoint(
         return read(
                 AclTables.ROLES.name(),
                 (state, _) -> state.table(AclTables.ROLES).rows().values().stream()
+                        .filter(role -> matchesPolicy(state, role.grants(), request.first("policy")))
                         .map(role -> AclObjects.toResponseJson(state, role))
-                        .filter(role -> linksTo(role, "Policies", request.first("policy")))
                         .toList());
     }
 
-    /**
-     * Reads a role by ID, or by name if the ID is empty. An unknown role results in a 404 response with an empty body.
-     */
-    private static ReadPlan role(String id, String name) {
+    /** Reads a role. An unknown role results in a 404 response with an empty body. */
+    private static ReadPlan role(Function<State, @Nullable AclRole> lookup) {
         return read(AclTables.ROLES.name(), (state, _) -> {
-            AclRole role = find(AclObjects.ROLE, state, id, name);
+            AclRole role = lookup.apply(state);
             if (role == null) {
                 throw ApiException.notFound("");
             }

@@ -3,6 +3,8 @@ package registry.server.acl;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
@@ -46,17 +48,12 @@ public final class AclObjects {
             return title.toLowerCase(Locale.ROOT);
         }
 
-        /**
-         * Looks up an object by its exact ID, or by its exact name if {@code id} is empty. Returns null if there is
-         * none.
-         */
+        /** Returns the object with exactly this name, or null if there is none. */
         @Nullable
-        R find(StateView state, String id, String objectName) {
-            return id.isEmpty()
-                    ? state.table(table).group(table.secondaryIndexes().getFirst(), objectName).values().stream()
-                            .findFirst()
-                            .orElse(null)
-                    : state.get(table, id);
+        R named(StateView state, String objectName) {
+            return state.table(table).group(table.secondaryIndexes().getFirst(), objectName).values().stream()
+                    .findFirst()
+                    .orElse(null);
         }
 
         /**
@@ -66,7 +63,7 @@ public final class AclObjects {
          * <p>Commands must not call this method, because they have to apply as they did when they were logged.
          */
         public String storedName(StateView state, String given) {
-            if (find(state, "", given) != null) {
+            if (named(state, given) != null) {
                 return given;
             }
             List<String> matches = state.table(table).rows().values().stream()
@@ -100,13 +97,25 @@ public final class AclObjects {
         }
 
         private String id(StateView state, String id, String objectName) {
-            R object = find(state, id, objectName);
+            R object = id.isEmpty() ? named(state, objectName) : state.get(table, id);
             if (object == null) {
                 throw ApiException.rejected(
                         "No such ACL %s with %s \"%s\"",
                         lowercaseTitle(), id.isEmpty() ? "name" : "ID", id.isEmpty() ? objectName : id);
             }
             return table.key().apply(object);
+        }
+
+        /** Returns stored links with the current names, and without links to deleted objects. */
+        List<AclGrants.Link> currentLinks(StateView state, List<AclGrants.Link> links) {
+            List<AclGrants.Link> current = new ArrayList<>();
+            for (AclGrants.Link link : links) {
+                String objectName = name(state, link.id());
+                if (objectName != null) {
+                    current.add(new AclGrants.Link(link.id(), objectName));
+                }
+            }
+            return List.copyOf(current);
         }
 
         private @Nullable String name(StateView state, String id) {
@@ -156,9 +165,13 @@ public final class AclObjects {
     }
 
     /**
-     * Changes the stored spelling of {@link AclGrants.Variables} to the API's, in place. The result of a command needs
-     * this too, because results are stored for retries.
+     * Returns the JSON of a command's result for a response. Results are stored for retries, in the stored spelling.
      */
+    public static JsonNode resultToResponseJson(String result) {
+        return withApiSpelling(Json.tree(result.getBytes(StandardCharsets.UTF_8)));
+    }
+
+    /** Changes the stored spelling of {@link AclGrants.Variables} to the API's, in place. */
     public static <T extends JsonNode> T withApiSpelling(T json) {
         for (String field : List.of("TemplateVariables", "BindVars")) {
             for (JsonNode value : json.findValues(field)) {

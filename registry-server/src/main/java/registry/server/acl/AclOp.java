@@ -248,7 +248,7 @@ public sealed interface AclOp<T> extends Op<T> {
         if (!create && before == null) {
             throw ApiException.rejected("cannot find %s %s", kind.lowercaseTitle(), id);
         }
-        R sameName = kind.find(tx, "", name);
+        R sameName = kind.named(tx, name);
         if (sameName != null && !kind.table().key().apply(sameName).equals(id)) {
             throw ApiException.rejected("Invalid %1$s: A %1$s with Name \"%2$s\" already exists", kind.title(), name);
         }

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.AclReplication;
@@ -85,14 +86,11 @@ public final class AclReplicator implements AutoCloseable {
     @GuardedBy("this")
     private String acceptedCluster = "";
 
-    /**
-     * The local ACL index at the last full comparison with the primary datacenter, or -1 to force a new comparison.
-     * Confined to {@link #loop}.
-     */
-    private long lastComparedIndex = -1;
+    /** A full comparison with the primary datacenter: the local ACL index, and the primary's digest. */
+    private record Comparison(long localIndex, String primaryDigest) {}
 
-    /** The primary datacenter's digest at that comparison. Confined to {@link #loop}. */
-    private String lastComparedDigest = "";
+    /** The last comparison, or null to force a new one. Confined to {@link #loop}. */
+    private @Nullable Comparison lastComparison;
 
     public AclReplicator(
             String datacenter,
@@ -113,8 +111,9 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     private Duration step() throws InterruptedException {
-        if (!checkLeading()) {
-            lastComparedIndex = -1;
+        if (!isLeader.getAsBoolean()) {
+            resetLag();
+            lastComparison = null;
             return RETRY_DELAY;
         }
         try {
@@ -137,15 +136,13 @@ public final class AclReplicator implements AutoCloseable {
         }
     }
 
-    private synchronized boolean checkLeading() {
-        boolean leading = isLeader.getAsBoolean();
-        if (!leading) {
-            // Forget the last success. Another server may replicate while this one is not the
-            // leader, so the old time would overstate the lag if this server is elected again.
-            lastSuccess = AclReplication.NEVER;
-            leaderSince = now();
-        }
-        return leading;
+    /**
+     * Forgets the last success while this server is not the leader. Another server may replicate in the meantime, so
+     * the old time would overstate the lag if this server is elected again.
+     */
+    private synchronized void resetLag() {
+        lastSuccess = AclReplication.NEVER;
+        leaderSince = now();
     }
 
     /**
@@ -158,9 +155,12 @@ public final class AclReplicator implements AutoCloseable {
         }
         // Compare all ACLs with the primary again if the local ACLs have changed since the last
         // comparison. The local change may have resolved a replication conflict.
-        boolean unchanged = lastComparedIndex == store.current().index(TokenResolver.SCOPE);
-        long knownIndex = unchanged ? status().replicatedIndex() : 0;
-        var params = Map.of("known", List.of(unchanged ? lastComparedDigest : ""));
+        if (lastComparison != null
+                && lastComparison.localIndex() != store.current().index(TokenResolver.SCOPE)) {
+            lastComparison = null;
+        }
+        long knownIndex = lastComparison == null ? 0 : status().replicatedIndex();
+        var params = Map.of("known", List.of(lastComparison == null ? "" : lastComparison.primaryDigest()));
         var token = new Credential.Token(primary.secret().get());
         ServerRequest request = ServerRequest.of(AclEndpoint.REPLICATION_SOURCE, token, "", params)
                 .waiting(knownIndex, QUERY_WAIT_TIME);
@@ -192,8 +192,7 @@ public final class AclReplicator implements AutoCloseable {
             var difference = new ReplicatedAclTable.Difference(local, remote);
             AclOp.Copy op = difference.nextCommand();
             if (op == null) {
-                lastComparedIndex = local.index(TokenResolver.SCOPE);
-                lastComparedDigest = remote.digest();
+                lastComparison = new Comparison(local.index(TokenResolver.SCOPE), remote.digest());
                 return difference.conflicts();
             }
             proposer.propose(op);
@@ -225,7 +224,7 @@ public final class AclReplicator implements AutoCloseable {
             lastLoggedError = message;
             log.warn("failed to replicate ACLs: primary_datacenter={} error=\"{}\"", primary.name(), message);
         }
-        lastComparedIndex = -1;
+        lastComparison = null;
         error = message;
         lastError = now();
     }
@@ -244,7 +243,9 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     synchronized AclReplication status() {
-        checkLeading();
+        if (!isLeader.getAsBoolean()) {
+            resetLag();
+        }
         return new AclReplication(
                 /* enabled= */ true,
                 /* running= */ true,
@@ -265,7 +266,14 @@ public final class AclReplicator implements AutoCloseable {
      * replication lag is at least a minute. Otherwise returns an empty list.
      */
     public synchronized List<Problem> findings() {
-        if (error.isEmpty() || !checkLeading() || lagStart().isAfter(clock.now().minus(FAILURE_REPORT_DELAY))) {
+        if (error.isEmpty()) {
+            return List.of();
+        }
+        if (!isLeader.getAsBoolean()) {
+            resetLag();
+            return List.of();
+        }
+        if (lagStart().isAfter(clock.now().minus(FAILURE_REPORT_DELAY))) {
             return List.of();
         }
         String title = "Failed to replicate ACLs from datacenter " + primary.name();

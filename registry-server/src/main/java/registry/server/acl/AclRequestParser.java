@@ -209,7 +209,12 @@ public final class AclRequestParser {
         if (token == null) {
             throw ApiException.rejected("Cannot find token \"" + request.name() + '"');
         }
-        return Json.read(Json.write(AclObjects.toResponseJson(state, token)), AclToken.class);
+        return token.with(t -> {
+            t.roles = AclObjects.ROLE.currentLinks(state, token.roles());
+            t.grants = token.grants()
+                    .withPolicies(
+                            AclObjects.POLICY.currentLinks(state, token.grants().policies()));
+        });
     }
 
     Supplier<AclOp<?>> deleteToken(State state, ServerRequest request) {

@@ -223,7 +223,8 @@ public final class AclTables {
     }
 
     /**
-     * Stores a token, replacing any token with the same AccessorID, and returns it as stored.
+     * Stores a token, replacing any token with the same AccessorID, and returns it as stored. This may
+     * {@linkplain #markBootstrapped mark ACLs as bootstrapped}.
      *
      * @param deadline the expiration time; see {@link StoredToken#deadline}
      */

@@ -1,7 +1,7 @@
 package registry.server.acl;
 
 import java.util.List;
-import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
@@ -26,60 +26,71 @@ public final class PolicyTemplates {
     private static final Rule SERVICES = wildcardRule(Resource.SERVICE, AccessLevel.READ);
     private static final Rule NODES = wildcardRule(Resource.NODE, AccessLevel.READ);
 
-    private static final String SERVICE = "builtin/service";
-    private static final String NODE = "builtin/node";
+    /** Whether a template has the variable {@code name}. */
+    private enum NameVariable {
+        NONE,
+        OPTIONAL,
+        REQUIRED
+    }
 
-    /**
-     * The template for registry-haproxy. Its variable is any node name. Without one, the template grants no session, so
-     * that a policy can grant them for a prefix of node names instead.
-     */
-    private static final String HAPROXY = "builtin/registry-haproxy";
+    private enum Template {
+        SERVICE("builtin/service", NameVariable.REQUIRED, "register a service and discover others"),
+        NODE("builtin/node", NameVariable.REQUIRED, "register a node"),
+        /**
+         * Its variable is any node name. Without one, the template grants no session, so that a policy can grant them
+         * for a prefix of node names instead.
+         */
+        HAPROXY(
+                "builtin/registry-haproxy",
+                NameVariable.OPTIONAL,
+                "run registry-haproxy with the agent on the named node"),
+        DNS("builtin/dns", NameVariable.NONE, "answer DNS queries"),
+        NOTIFICATIONS("builtin/notifications", NameVariable.NONE, "read the health summary"),
+        NOMAD_SERVER("builtin/nomad-server", NameVariable.NONE, "run a Nomad server"),
+        NOMAD_CLIENT("builtin/nomad-client", NameVariable.NONE, "run a Nomad client");
+
+        final String templateName;
+        final NameVariable variable;
+        final String purpose;
+
+        Template(String templateName, NameVariable variable, String purpose) {
+            this.templateName = templateName;
+            this.variable = variable;
+            this.purpose = purpose;
+        }
+
+        static Optional<Template> of(TemplatedPolicy policy) {
+            return Stream.of(values())
+                    .filter(each -> each.templateName.equals(policy.templateName()))
+                    .findFirst();
+        }
+    }
 
     /** The pattern for the name in a service identity, a node identity or a templated policy. */
     private static final Pattern NAME = Pattern.compile("[a-z0-9]([a-z0-9\\-_]{0,254}[a-z0-9])?");
-
-    private static final Map<String, List<Rule>> FIXED_TEMPLATES = Map.of(
-            "builtin/dns",
-            List.of(NODES, SERVICES, wildcardRule(Resource.QUERY, AccessLevel.READ)),
-            "builtin/notifications",
-            List.of(NODES, SERVICES, haproxyReports(AccessLevel.READ)),
-            "builtin/nomad-server",
-            List.of(
-                    wildcardRule(Resource.ACL, AccessLevel.WRITE),
-                    wildcardRule(Resource.AGENT, AccessLevel.READ),
-                    NODES,
-                    wildcardRule(Resource.SERVICE, AccessLevel.WRITE)),
-            "builtin/nomad-client",
-            List.of(
-                    wildcardRule(Resource.AGENT, AccessLevel.READ),
-                    NODES,
-                    wildcardRule(Resource.SERVICE, AccessLevel.WRITE),
-                    wildcardRule(Resource.KEY, AccessLevel.READ)));
 
     private PolicyTemplates() {}
 
     public static SortedMap<String, AclPolicyTemplate> all() {
         var all = new TreeMap<String, AclPolicyTemplate>();
-        FIXED_TEMPLATES.keySet().forEach(name -> all.put(name, template(name, "", "")));
-        String schema = "{\"type\":\"object\",\"properties\":{\"name\":{\"type\":\"string\"}},\"required\":[%s]}";
-        for (String name : List.of(SERVICE, NODE, HAPROXY)) {
-            String required = name.equals(HAPROXY) ? "" : "\"name\"";
-            all.put(name, template(name, schema.formatted(required), "{{.Name}}"));
+        for (Template template : Template.values()) {
+            all.put(template.templateName, describe(template));
         }
         return all;
     }
 
-    private static AclPolicyTemplate template(String name, String schema, String variable) {
-        String purpose = switch (name) {
-            case SERVICE -> "register a service and discover others";
-            case NODE -> "register a node";
-            case "builtin/dns" -> "answer DNS queries";
-            case HAPROXY -> "run registry-haproxy with the agent on the named node";
-            case "builtin/notifications" -> "read the health summary";
-            case "builtin/nomad-server" -> "run a Nomad server";
-            default -> "run a Nomad client";
+    private static AclPolicyTemplate describe(Template template) {
+        String withName = "{\"type\":\"object\",\"properties\":{\"name\":{\"type\":\"string\"}},\"required\":[%s]}";
+        String schema = switch (template.variable) {
+            case NONE -> "";
+            case OPTIONAL -> withName.formatted("");
+            case REQUIRED -> withName.formatted("\"name\"");
         };
-        return new AclPolicyTemplate(name, schema, rules(name, variable), "Grants the permissions to " + purpose + ".");
+        return new AclPolicyTemplate(
+                template.templateName,
+                schema,
+                rules(template, "{{.Name}}"),
+                "Grants the permissions to " + template.purpose + ".");
     }
 
     /**
@@ -101,7 +112,7 @@ public final class PolicyTemplates {
         return Stream.concat(
                 grants.serviceIdentities().stream().map(ServiceIdentity::serviceName),
                 grants.templatedPolicies().stream()
-                        .filter(policy -> policy.templateName().equals(SERVICE))
+                        .filter(policy -> policy.templateName().equals(Template.SERVICE.templateName))
                         .map(PolicyTemplates::name));
     }
 
@@ -148,11 +159,11 @@ public final class PolicyTemplates {
             }
         }
         for (TemplatedPolicy policy : grants.templatedPolicies()) {
-            String template = policy.templateName();
-            if (template.equals(SERVICE) || template.equals(NODE)) {
+            Template template = Template.of(policy)
+                    .orElseThrow(() -> ApiException.rejected(
+                            "templated policy: no such template \"" + policy.templateName() + '"'));
+            if (template.variable == NameVariable.REQUIRED) {
                 requireName("Templated policy", "name", name(policy));
-            } else if (!template.equals(HAPROXY) && !FIXED_TEMPLATES.containsKey(template)) {
-                throw ApiException.rejected("templated policy: no such template \"" + template + '"');
             }
         }
     }
@@ -173,24 +184,26 @@ public final class PolicyTemplates {
     }
 
     static String rules(ServiceIdentity identity) {
-        return rules(SERVICE, identity.serviceName());
+        return rules(Template.SERVICE, identity.serviceName());
     }
 
     static String rules(NodeIdentity identity) {
-        return rules(NODE, identity.nodeName());
+        return rules(Template.NODE, identity.nodeName());
     }
 
+    /** Returns no rules if this version does not know the template. */
     static String rules(TemplatedPolicy policy) {
-        return rules(policy.templateName(), name(policy));
+        return Template.of(policy)
+                .map(template -> rules(template, name(policy)))
+                .orElse("");
     }
 
     /**
      * Renders the rules of a template.
      *
-     * @param template the name of an existing template
-     * @param name the value of the name variable, or empty if the template has none
+     * @param name the value of the name variable, or empty if it is not set
      */
-    private static String rules(String template, String name) {
+    private static String rules(Template template, String name) {
         Stream<Rule> rules = switch (template) {
             case SERVICE ->
                 Stream.of(
@@ -203,7 +216,20 @@ public final class PolicyTemplates {
                 Stream.concat(
                         Stream.of(NODES, SERVICES, haproxyReports(AccessLevel.WRITE)),
                         name.isEmpty() ? Stream.empty() : Stream.of(writeRule(Resource.SESSION, name)));
-            default -> FIXED_TEMPLATES.getOrDefault(template, List.of()).stream();
+            case DNS -> Stream.of(NODES, SERVICES, wildcardRule(Resource.QUERY, AccessLevel.READ));
+            case NOTIFICATIONS -> Stream.of(NODES, SERVICES, haproxyReports(AccessLevel.READ));
+            case NOMAD_SERVER ->
+                Stream.of(
+                        wildcardRule(Resource.ACL, AccessLevel.WRITE),
+                        wildcardRule(Resource.AGENT, AccessLevel.READ),
+                        NODES,
+                        wildcardRule(Resource.SERVICE, AccessLevel.WRITE));
+            case NOMAD_CLIENT ->
+                Stream.of(
+                        wildcardRule(Resource.AGENT, AccessLevel.READ),
+                        NODES,
+                        wildcardRule(Resource.SERVICE, AccessLevel.WRITE),
+                        wildcardRule(Resource.KEY, AccessLevel.READ));
         };
         return rules.map(Rule::toString).collect(Collectors.joining("\n"));
     }

@@ -86,7 +86,7 @@ public final class ReplicatedAclTable {
     }
 
     /**
-     * Marks an object as a replica. Call this after the object has been stored.
+     * Marks an object as a replica, and ACLs as bootstrapped. Call this after the object has been stored.
      *
      * @param source the object's hash in the primary datacenter
      */
@@ -173,14 +173,14 @@ public final class ReplicatedAclTable {
             this.remote = remote;
             for (AclPolicy each : remote.policies()) {
                 String title = "policy \"%s\"".formatted(each.name());
-                if (needsReplication(AclTables.POLICIES, each, each.name(), title, List.of())) {
+                if (selectForReplication(AclTables.POLICIES, each, each.name(), title, List.of())) {
                     policies.add(AclObjects.withoutIndex(each));
                 }
             }
             for (AclRole each : remote.roles()) {
                 String title = "role \"%s\"".formatted(each.name());
                 var links = each.grants().policies();
-                if (needsReplication(AclTables.ROLES, each, each.name(), title, links)) {
+                if (selectForReplication(AclTables.ROLES, each, each.name(), title, links)) {
                     roles.add(AclObjects.withoutIndex(each));
                 }
             }
@@ -195,23 +195,23 @@ public final class ReplicatedAclTable {
                 String digest = AclTables.digest(each.secretId());
                 var row = new StoredToken(each, 0);
                 if ((expirationTime.isEmpty() || remainingMillis > 0)
-                        && needsReplication(AclTables.TOKENS, row, digest, title, links)) {
+                        && selectForReplication(AclTables.TOKENS, row, digest, title, links)) {
                     tokens.add(new AclOp.CreateToken(AclObjects.withoutIndex(each), remainingMillis));
                 }
             }
         }
 
         /**
-         * Returns whether an object is out of date in this datacenter and can be replicated. An object that conflicts
-         * with a local object is skipped: this method records the conflict and returns false. A token or role that
-         * links to a skipped object is skipped too. Replicating it without that link could drop deny rules and grant
-         * too much access. For the same reason, an earlier replica of a skipped token is deleted. Earlier replicas of
-         * policies and roles stay, because local tokens may depend on their deny rules.
+         * Notes that the primary has an object, and returns whether it is out of date here and can be replicated. An
+         * object that conflicts with a local object is skipped: this method records the conflict and returns false. A
+         * token or role that links to a skipped object is skipped too. Replicating it without that link could drop deny
+         * rules and grant too much access. For the same reason, an earlier replica of a skipped token is deleted.
+         * Earlier replicas of policies and roles stay, because local tokens may depend on their deny rules.
          *
          * @param name the object's value in the table's first secondary index. This is the name of a policy or role, or
          *     the digest of a token's secret.
          */
-        private <R> boolean needsReplication(
+        private <R> boolean selectForReplication(
                 TableDef<R> table, R row, String name, String title, List<AclGrants.Link> links) {
             String id = table.key().apply(row);
             String hash = Objects.requireNonNull(hash(row));
