@@ -9,7 +9,7 @@ import registry.server.state.Deterministic;
  * A rule that grants an identity, role or policy to the tokens that clients obtain by logging in with an auth method.
  *
  * @param selector a filter expression on the mapped JWT claims, or empty to match every login
- * @param bindType one of {@link Bindings#TYPES}
+ * @param bindType the spelling of a {@link BindType}
  * @param bindName the name of the identity, role or policy, which may contain {@code ${value.NAME}} placeholders
  * @param bindVars the variables of a templated policy, which may contain placeholders
  */

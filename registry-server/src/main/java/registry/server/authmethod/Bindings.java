@@ -29,7 +29,6 @@ import registry.server.state.TableDef;
  * letters, digits, hyphens and underscores, so it cannot alter the ACL rules that are generated from that name.
  */
 final class Bindings {
-    static final List<String> TYPES = List.of("service", "node", "role", "policy", "templated-policy");
 
     private static final Pattern PLACEHOLDER = Pattern.compile("\\$\\{\\s*value\\.([^}\\s]+)\\s*}");
     private static final Pattern SAFE_CLAIM = Pattern.compile("[A-Za-z0-9_-]{1,256}");
@@ -77,10 +76,10 @@ final class Bindings {
      */
     static void validate(StateView state, String datacenter, BindingRule rule, JwtConfig config) {
         try {
-            if (!TYPES.contains(rule.bindType())) {
-                throw ApiException.rejected("BindType is \"%s\", but must be one of %s", rule.bindType(), TYPES);
-            }
-            if (rule.bindVars() != null && !rule.bindType().equals("templated-policy")) {
+            BindType type = BindType.of(rule)
+                    .orElseThrow(() -> ApiException.rejected(
+                            "BindType is \"%s\", but must be one of %s", rule.bindType(), List.of(BindType.values())));
+            if (rule.bindVars() != null && type != BindType.TEMPLATED_POLICY) {
                 throw ApiException.rejected("BindVars requires the BindType \"templated-policy\"");
             }
             var _ = Filter.of(rule.selector(), Identity.class);
@@ -122,11 +121,13 @@ final class Bindings {
         if (name == null || variable == null) {
             return;
         }
-        switch (rule.bindType()) {
-            case "service" -> services.add(new ServiceIdentity(name, List.of()));
-            case "node" -> nodes.add(new NodeIdentity(name, datacenter));
-            case "role" -> roles.addAll(linksTo(AclObjects.ROLE, name));
-            case "policy" -> {
+        BindType type = BindType.of(rule)
+                .orElseThrow(() -> Denials.of("binding rule " + rule.id() + " has an unsupported BindType"));
+        switch (type) {
+            case SERVICE -> services.add(new ServiceIdentity(name, List.of()));
+            case NODE -> nodes.add(new NodeIdentity(name, datacenter));
+            case ROLE -> roles.addAll(linksTo(AclObjects.ROLE, name));
+            case POLICY -> {
                 List<Link> links = linksTo(AclObjects.POLICY, name);
                 // Never grant the global-management policy if its name came from a placeholder. Otherwise a claim value
                 // alone could select that policy. The rule must spell out the name.
@@ -135,11 +136,10 @@ final class Bindings {
                 }
                 policies.addAll(links);
             }
-            case "templated-policy" -> {
+            case TEMPLATED_POLICY -> {
                 var variables = variable.isEmpty() ? null : new AclGrants.Variables(variable);
                 templates.add(new TemplatedPolicy(name, variables, List.of()));
             }
-            default -> throw Denials.of("binding rule " + rule.id() + " has an unsupported BindType");
         }
     }
 

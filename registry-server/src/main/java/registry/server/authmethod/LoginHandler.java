@@ -2,7 +2,6 @@ package registry.server.authmethod;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -75,8 +74,8 @@ final class LoginHandler {
                 .isEmpty()) {
             op.requireAllowed(current);
         }
-        JsonNode token = Json.tree(server.requestProposer().propose(op).getBytes(UTF_8));
-        return ApiResponse.json(request, AclObjects.withApiSpelling(token));
+        String token = server.requestProposer().propose(op);
+        return ApiResponse.json(request, AclObjects.resultToResponseJson(token));
     }
 
     ApiResponse logout(State state, ServerRequest request) throws InterruptedException {
