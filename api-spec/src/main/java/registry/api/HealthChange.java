@@ -14,7 +14,7 @@ import registry.api.json.Strings;
  * <ul>
  *   <li>A check changed its status, or was added or removed. For the {@code serfHealth} check, this means that the node
  *       joined, failed, recovered or was removed.
- *   <li>A service instance was registered or deregistered. In this case, {@code checkId} is empty.
+ *   <li>A service instance was registered or deregistered. See {@link #INSTANCE}.
  *   <li>A server was elected leader.
  *   <li>A period without a leader started or ended. See {@link #CLUSTER_LEADER}.
  *   <li>The state of a service in the health summary changed. See {@link #SERVICE_STATE}.
@@ -65,6 +65,9 @@ public record HealthChange(
             return LowercaseEnums.format(this);
         }
     }
+
+    /** The {@code checkId} of an entry that records the registration or deregistration of a service instance. */
+    public static final String INSTANCE = "";
 
     /** The {@code checkId} of an entry that records the election of {@code node} as Raft leader. */
     public static final String LEADER_ELECTION = "_leader_election";
