@@ -87,7 +87,7 @@ public final class HistoryRetention {
     private static boolean isNeeded(Tx tx, HealthChange entry) {
         return switch (entry.checkId()) {
             case HealthChange.SERVICE_STATE -> isNeededState(tx, entry);
-            case "" -> entry.to().isEmpty() && isNeededRemoval(tx, entry);
+            case HealthChange.INSTANCE -> entry.to().isEmpty() && isNeededRemoval(tx, entry);
             case HealthCheck.SERF_HEALTH -> entry.to().isEmpty() && hasReport(tx, entry.node());
             default -> false;
         };

@@ -50,7 +50,7 @@ public final class ClusterFindings {
         if (!servers.isEmpty()) {
             Set<String> nodeIds = servers.stream().map(Peer::id).collect(Collectors.toSet());
             List<ServerStatus> visible = statuses.stream()
-                    .filter(status -> status.equals(statuses.getFirst())
+                    .filter(status -> status.equals(own(statuses))
                             || nodeIds.contains(status.server().nodeId()))
                     .toList();
             String detail = "the servers of the other cluster are %s.%s"
@@ -74,9 +74,9 @@ public final class ClusterFindings {
         for (ServerStatus status : statuses) {
             String name = status.server().name();
             if (!status.problem().isEmpty()
-                    && status.clusterId().equals(statuses.getFirst().clusterId())
+                    && status.clusterId().equals(own(statuses).clusterId())
                     && mayName.test(name)) {
-                State state = statuses.getFirst().hasLeader() ? State.DEGRADED : State.DOWN;
+                State state = own(statuses).hasLeader() ? State.DEGRADED : State.DOWN;
                 problems.add(Problem.of(
                                 Kind.SERVER_WAITING,
                                 state,
@@ -106,13 +106,13 @@ public final class ClusterFindings {
 
     private static Optional<Problem> twoHistories(List<ServerStatus> statuses, Predicate<String> mayName, Instant now) {
         List<ServerStatus> others =
-                statuses.isEmpty() ? List.of() : statuses.getFirst().otherHistory(statuses);
+                statuses.isEmpty() ? List.of() : own(statuses).otherHistory(statuses);
         if (others.isEmpty()) {
             return Optional.empty();
         }
         String detail = "a server was probably restored from a disk image. This is %s. The other is %s."
                 .formatted(
-                        statuses.getFirst().describeCluster(now, mayName),
+                        own(statuses).describeCluster(now, mayName),
                         others.getFirst().describeCluster(now, mayName));
         var advice = new Advice(
                 "Stop the restored server and keep its data directory. Then follow "
@@ -120,7 +120,7 @@ public final class ClusterFindings {
                 "");
         return Optional.of(Problem.of(Kind.FOREIGN_SERVERS, State.DOWN, "", "The cluster has two histories", detail)
                 .withId("foreign_servers:history")
-                .withNodes(nodes(List.of(), List.of(statuses.getFirst(), others.getFirst()), mayName))
+                .withNodes(nodes(List.of(), List.of(own(statuses), others.getFirst()), mayName))
                 .withAdvice(List.of(advice)));
     }
 
@@ -134,7 +134,7 @@ public final class ClusterFindings {
         if (statuses.isEmpty()) {
             return Optional.empty();
         }
-        String ownProblem = statuses.getFirst().problem();
+        String ownProblem = own(statuses).problem();
         String problem =
                 ownProblem.isEmpty() ? ServerStatus.lostQuorum(statuses).orElse("") : ownProblem;
         if (clusters(statuses).size() < 2) {
@@ -149,7 +149,7 @@ public final class ClusterFindings {
     private static Optional<Problem> aclMismatch(List<ServerStatus> statuses, Predicate<String> mayName) {
         Map<String, List<String>> namesBySetting = new TreeMap<>();
         for (ServerStatus status : statuses) {
-            if (status.belongsToOrMayJoin(statuses.getFirst().clusterId())) {
+            if (status.belongsToOrMayJoin(own(statuses).clusterId())) {
                 String acl = status.resources().acl();
                 String setting =
                         acl.equals(ServerStatus.ACL_DISABLED) ? "ACLs are disabled" : "default_policy is " + acl;
@@ -184,6 +184,11 @@ public final class ClusterFindings {
                 .withAdvice(List.of(advice)));
     }
 
+    /** Returns this server's status, which {@link Consensus#statuses} lists first. */
+    private static ServerStatus own(List<ServerStatus> statuses) {
+        return statuses.getFirst();
+    }
+
     /** Returns the most advanced server of each cluster. */
     private static Collection<ServerStatus> clusters(List<ServerStatus> statuses) {
         Map<String, ServerStatus> clusters = new LinkedHashMap<>();
@@ -201,10 +206,9 @@ public final class ClusterFindings {
     /** Returns one sentence per cluster, each with a leading space. */
     private static String compare(List<ServerStatus> statuses, Predicate<String> mayName, Instant now) {
         return clusters(statuses).stream()
-                .map(status ->
-                        (status.clusterId().equals(statuses.getFirst().clusterId()) ? " This is " : " The other is ")
-                                + status.describeCluster(now, mayName)
-                                + ".")
+                .map(status -> (status.clusterId().equals(own(statuses).clusterId()) ? " This is " : " The other is ")
+                        + status.describeCluster(now, mayName)
+                        + ".")
                 .collect(Collectors.joining());
     }
 

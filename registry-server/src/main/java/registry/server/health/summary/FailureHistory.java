@@ -41,7 +41,7 @@ final class FailureHistory {
                 // Forget the checks of the removed instance or node. These checks were removed as
                 // well, but the history does not record their removal separately.
                 lastChangesByOwner.remove(owner);
-            } else if (!change.checkId().isEmpty()) {
+            } else if (!change.checkId().equals(HealthChange.INSTANCE)) {
                 HealthChange previous = lastChangesByOwner
                         .computeIfAbsent(owner, _ -> new HashMap<>())
                         .put(Keys.fold(change.checkId()), change);
@@ -79,7 +79,8 @@ final class FailureHistory {
 
     private static boolean removesInstanceOrNode(HealthChange change) {
         return change.to().isEmpty()
-                && (change.checkId().isEmpty() || change.checkId().equals(HealthCheck.SERF_HEALTH));
+                && (change.checkId().equals(HealthChange.INSTANCE)
+                        || change.checkId().equals(HealthCheck.SERF_HEALTH));
     }
 
     /** Returns the key of an instance, or of the node if {@code serviceId} is empty. */

@@ -161,7 +161,7 @@ final class HealthEvaluator {
             Problem problem = outageOf(balancer);
             boolean isNodeGone = checks.isUnreachable(balancer.node()) || history.removalOf(balancer.node()) != null;
             if (isNodeGone && balancer.status() != LoadBalancer.Status.REPORTING) {
-                NodeImpact impact = impactOn(balancer.node(), impacts);
+                NodeImpact impact = getOrAddImpact(balancer.node(), impacts);
                 impact.haproxy.add(problem);
                 impact.symptoms.addAll(problem.symptoms());
                 problem.services().stream()
@@ -172,12 +172,12 @@ final class HealthEvaluator {
                 problems.add(problem);
             }
         }
-        state.table(CatalogTable.NODES).rows().values().forEach(node -> impactOn(node.node(), impacts));
+        state.table(CatalogTable.NODES).rows().values().forEach(node -> getOrAddImpact(node.node(), impacts));
         // Report the unavailable servers together, unless each of them has a problem of its own.
         boolean hasServersProblem = !servers.hasLeader()
                 || servers.unavailable().keySet().stream()
                         .anyMatch(name -> !checks.isUnreachable(name)
-                                || impactOn(name, impacts).isEmpty());
+                                || getOrAddImpact(name, impacts).isEmpty());
         if (hasServersProblem) {
             problems.add(ServerProblems.availability(servers));
         }
@@ -230,9 +230,7 @@ final class HealthEvaluator {
     }
 
     private HealthSummary.Totals totals() {
-        int healthyServers =
-                Math.max(0, servers.voters() - servers.unavailable().size());
-        int quorum = servers.voters() / 2 + 1;
+        int healthyServers = Math.max(0, servers.available());
         return new HealthSummary.Totals(
                 services.values().stream()
                         .mapToInt(each -> each.health().instances())
@@ -243,7 +241,7 @@ final class HealthEvaluator {
                 state.table(CatalogTable.NODES).rows().size(),
                 servers.voters(),
                 healthyServers,
-                servers.hasLeader() ? Math.max(0, healthyServers - quorum) : 0,
+                servers.hasLeader() ? Math.max(0, healthyServers - servers.quorum()) : 0,
                 (int) balancers.all().stream()
                         .filter(each -> each.status() == LoadBalancer.Status.REPORTING)
                         .count());
@@ -368,7 +366,7 @@ final class HealthEvaluator {
         }
     }
 
-    private static NodeImpact impactOn(String node, Map<String, NodeImpact> impacts) {
+    private static NodeImpact getOrAddImpact(String node, Map<String, NodeImpact> impacts) {
         return impacts.computeIfAbsent(Keys.fold(node), _ -> new NodeImpact(node));
     }
 
@@ -376,12 +374,12 @@ final class HealthEvaluator {
         Map<String, NodeImpact> impacts = new TreeMap<>();
         for (ServiceEvaluator.Service service : services.values()) {
             if (!service.departedNode().isEmpty()) {
-                impactOn(service.departedNode(), impacts).add(service);
+                getOrAddImpact(service.departedNode(), impacts).add(service);
             }
             service.failures().stream()
                     .filter(CheckEvaluator.Failure::isOfNode)
-                    .forEach(
-                            failure -> impactOn(failure.check().node(), impacts).add(service));
+                    .forEach(failure ->
+                            getOrAddImpact(failure.check().node(), impacts).add(service));
         }
         return impacts;
     }

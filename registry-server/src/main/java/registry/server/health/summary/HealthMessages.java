@@ -200,8 +200,9 @@ final class HealthMessages {
         }
         // Without an instance ID, the command would end the node's maintenance.
         if (check.isMaintenance() && !id.equals(HealthCheck.SERVICE_MAINTENANCE_PREFIX)) {
-            String service = id.replaceFirst("^" + HealthCheck.SERVICE_MAINTENANCE_PREFIX, "");
-            String serviceFlag = id.equals(service) ? "" : " -service=" + ShellWords.quote(service);
+            String prefix = HealthCheck.SERVICE_MAINTENANCE_PREFIX;
+            String serviceFlag =
+                    id.startsWith(prefix) ? " -service=" + ShellWords.quote(id.substring(prefix.length())) : "";
             return List.of(
                     new Advice("To end maintenance, run on " + check.node(), "registry maint -disable" + serviceFlag));
         }

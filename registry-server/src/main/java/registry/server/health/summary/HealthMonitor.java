@@ -21,6 +21,12 @@ final class HealthMonitor implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(HealthMonitor.class);
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
+    /** The number of consecutive polls that evaluate a new state. {@link HealthLogger} needs two that agree. */
+    private static final int EVALUATIONS_PER_CHANGE = 2;
+
+    /** The interval between evaluations of an unchanged state. */
+    private static final int IDLE_INTERVAL_POLLS = 5;
+
     private final StateStore store;
     private final ReplicatedLog consensus;
     private final VoterTracker voters;
@@ -62,7 +68,9 @@ final class HealthMonitor implements AutoCloseable {
         if (!consensus.isReadyLeader()) {
             summarizer.reset();
             recorder.reset();
-        } else if (unchangedPolls < 2 || unchangedPolls % 5 == 0 || recorder.hasPending()) {
+        } else if (unchangedPolls < EVALUATIONS_PER_CHANGE
+                || unchangedPolls % IDLE_INTERVAL_POLLS == 0
+                || recorder.hasPending()) {
             // Evaluate less often while the state is unchanged. New problems can then come only
             // from outside the state, for example from gossip or from the passage of time.
             evaluate(state);

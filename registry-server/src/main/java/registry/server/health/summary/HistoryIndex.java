@@ -44,7 +44,7 @@ final class HistoryIndex {
         for (HealthChange change :
                 state.table(HealthHistoryTable.CHANGES).rows().values()) {
             switch (change.checkId()) {
-                case "" -> addRegistration(change);
+                case HealthChange.INSTANCE -> addRegistration(change);
                 case HealthChange.SERVICE_STATE -> addState(change);
                 case HealthChange.LEADER_ELECTION -> elections.add(change);
                 default -> addCheckChange(change, flapStart);

@@ -198,6 +198,7 @@ public final class RejectedRegistrations {
                 .filter(problem ->
                         problem.nodes().stream().anyMatch(entry.node().node()::equalsIgnoreCase))
                 .map(Problem::symptoms)
+                // Only the problem for unreported rejections has no symptoms.
                 .anyMatch(symptoms -> symptoms.isEmpty() || symptoms.contains(rejection));
     }
 

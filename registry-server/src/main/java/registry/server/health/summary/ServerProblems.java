@@ -67,9 +67,9 @@ final class ServerProblems {
             return noLeader("the servers are waiting to bootstrap")
                     .withAdvice(List.of(
                             new Advice("Check that at least bootstrap_expect servers have joined", "registry status")));
-        } else if (available(servers) < quorum(servers)) {
+        } else if (servers.available() < servers.quorum()) {
             return noLeader("%s, but a quorum requires %d. %s"
-                            .formatted(availableServers(servers), quorum(servers), unavailableServers(servers)))
+                            .formatted(availableServers(servers), servers.quorum(), unavailableServers(servers)))
                     .withAdvice(advice(servers));
         } else if (!servers.disconnected().isEmpty()) {
             return Problem.of(
@@ -88,7 +88,7 @@ final class ServerProblems {
 
     /** Describes how many more servers can fail. */
     static String tolerance(Servers servers) {
-        int spare = available(servers) - quorum(servers);
+        int spare = servers.available() - servers.quorum();
         return availableServers(servers)
                 + (spare > 0
                         ? ", and the cluster can tolerate " + HealthMessages.count(spare, "more failure")
@@ -113,16 +113,8 @@ final class ServerProblems {
                 .withSince(recent.getFirst().time()));
     }
 
-    private static int available(Servers servers) {
-        return servers.voters() - servers.unavailable().size();
-    }
-
-    private static int quorum(Servers servers) {
-        return servers.voters() / 2 + 1;
-    }
-
     private static String availableServers(Servers servers) {
-        int available = available(servers);
+        int available = servers.available();
         return "%d of %s %s available"
                 .formatted(
                         available,

@@ -2,6 +2,7 @@ package registry.server.health.summary;
 
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -16,20 +17,34 @@ import java.util.function.Predicate;
  * @param disconnected the addresses of live voters to which this server has no connection
  */
 record Servers(boolean hasLeader, int voters, SortedMap<String, Absent> unavailable, SortedSet<String> disconnected) {
-    private static final String HIDDEN_PREFIX = "(hidden ";
+    int available() {
+        return voters - unavailable.size();
+    }
+
+    int quorum() {
+        return voters / 2 + 1;
+    }
 
     /** Returns a copy with placeholders for the unavailable voters that may not be named. */
     Servers naming(Predicate<String> mayName) {
         var named = new TreeMap<String, Absent>();
-        unavailable.forEach((name, absent) ->
-                named.put(mayName.test(name) ? name : HIDDEN_PREFIX + (named.size() + 1) + ")", absent));
+        unavailable.forEach((name, absent) -> {
+            if (mayName.test(name)) {
+                named.put(name, absent);
+            } else {
+                named.put(
+                        "(hidden " + (named.size() + 1) + ")",
+                        new Absent(absent.reason(), absent.since(), /* isHidden= */ true));
+            }
+        });
         return new Servers(hasLeader, voters, named, disconnected);
     }
 
     /** Returns the names of the unavailable voters, without placeholders. */
     List<String> unavailableNames() {
-        return unavailable.keySet().stream()
-                .filter(name -> !name.startsWith(HIDDEN_PREFIX))
+        return unavailable.entrySet().stream()
+                .filter(each -> !each.getValue().isHidden())
+                .map(Map.Entry::getKey)
                 .toList();
     }
 
@@ -49,6 +64,11 @@ record Servers(boolean hasLeader, int voters, SortedMap<String, Absent> unavaila
      * An unavailable voter.
      *
      * @param since when it became unavailable; {@link Instant#EPOCH} or earlier if unknown
+     * @param isHidden whether the voter is listed under a placeholder instead of its name
      */
-    record Absent(Absence reason, Instant since) {}
+    record Absent(Absence reason, Instant since, boolean isHidden) {
+        Absent(Absence reason, Instant since) {
+            this(reason, since, /* isHidden= */ false);
+        }
+    }
 }

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
@@ -40,6 +41,9 @@ final class StateRecorder {
     /** Longer names do not fit in a history entry together with the entry's other fields. */
     private static final int MAX_NAME_LENGTH = HealthHistoryTable.MAX_NAMES_LENGTH - 64;
 
+    /** The state of a service that has no instances, if that is not a problem. */
+    private static final String GONE = "";
+
     private final Proposer proposer;
 
     private record Pending(StateChange change, long foundAtNanos) {}
@@ -67,9 +71,11 @@ final class StateRecorder {
 
     /** Records the changes that have lasted long enough. Only one thread may call this method. */
     void record(HealthEvaluator evaluation, Instant now, long nowNanos) {
+        Map<String, Instant> events = new HashMap<>();
+        evaluation.services().values().forEach(each -> events.put(each.health().name(), evaluation.lastEvent(each)));
         Map<String, Pending> found = new HashMap<>();
         List<StateChange> confirmed = new ArrayList<>();
-        for (StateChange change : changes(evaluation, now)) {
+        for (StateChange change : changes(evaluation, events, now)) {
             Pending first = pending.get(change.service());
             if (first == null || !first.change().state().equals(change.state())) {
                 first = new Pending(change, nowNanos);
@@ -82,30 +88,28 @@ final class StateRecorder {
             }
         }
         pending = found;
+        seenEvents = events;
         propose(confirmed);
         evaluation.balancers().obsolete().forEach(this::delete);
     }
 
-    private List<StateChange> changes(HealthEvaluator evaluation, Instant now) {
+    private List<StateChange> changes(HealthEvaluator evaluation, Map<String, Instant> events, Instant now) {
         List<StateChange> changes = new ArrayList<>();
-        Map<String, Instant> events = new HashMap<>();
         for (ServiceEvaluator.Service service : evaluation.services().values()) {
             ServiceState health = service.health();
-            Instant event = evaluation.lastEvent(service);
-            events.put(health.name(), event);
+            Instant event = Objects.requireNonNull(events.get(health.name()));
             HealthChange recorded = evaluation.history().state(health.name());
             if (!health.state().jsonValue().equals(recorded == null ? HEALTHY.jsonValue() : recorded.to())) {
                 changes.add(stateOf(service, isCause(event, health, recorded) && event.isBefore(now) ? event : now));
             }
         }
-        seenEvents = events;
         for (HealthChange recorded : evaluation.history().states()) {
             String name = recorded.serviceName();
             if (isWorse(recorded.to(), HEALTHY) && !evaluation.services().containsKey(Keys.fold(name))) {
                 changes.add(
                         evaluation.hasExpired(name)
-                                ? new StateChange(name, "", now, "expired", Code.EXPIRED)
-                                : new StateChange(name, "", now, "deregistered", null));
+                                ? new StateChange(name, GONE, now, "expired", Code.EXPIRED)
+                                : new StateChange(name, GONE, now, "deregistered", null));
             }
         }
         return changes;
@@ -170,7 +174,7 @@ final class StateRecorder {
     /** The history ignores a repeated entry, so a second dismissal must follow the problem that it ends. */
     private static Stream<StateChange> dismissal(ServiceEvaluator.Service service, HistoryIndex history, Instant now) {
         String name = service.health().name();
-        var dismissal = new StateChange(name, "", now, "dismissed", Code.DISMISSED);
+        var dismissal = new StateChange(name, GONE, now, "dismissed", Code.DISMISSED);
         HealthChange recorded = history.state(name);
         return recorded != null && recorded.code() == Code.DISMISSED
                 ? Stream.of(stateOf(service, now), dismissal)

@@ -71,8 +71,8 @@ final class VoterTracker {
     }
 
     /**
-     * Returns the status of the voters. The leader combines gossip with Autopilot's health data; other servers have
-     * only gossip.
+     * Returns the status of the voters, and records when each was first found missing. The leader combines gossip with
+     * Autopilot's health data; other servers have only gossip.
      */
     Servers servers() {
         // Find the missing voters now, because the background task's result can be a second old.
