@@ -16,7 +16,7 @@ import registry.server.state.Deterministic;
  */
 @Deterministic
 record TemplateInterpolator(String full, String prefix, String suffix, List<String> groups) {
-    private static final Pattern VARIABLE = Pattern.compile("\\$\\$\\{|\\$\\{([^}]*)(\\}?)");
+    private static final Pattern VARIABLE = Pattern.compile("\\$\\$\\{|\\$\\{(?<name>[^}]*)(?<end>\\}?)");
     private static final Pattern MATCH = Pattern.compile("match\\(\\s*(-?[0-9]{1,9})\\s*\\)");
 
     /** Returns an upper bound for the number of variables in a string. */
@@ -34,13 +34,13 @@ record TemplateInterpolator(String full, String prefix, String suffix, List<Stri
     }
 
     private String value(MatchResult found) {
-        if (found.group(1) == null) {
-            return "${";
+        if (found.group("name") == null) {
+            return "${"; // The escape "$${".
         }
-        if (found.group(2).isEmpty()) {
+        if (found.group("end").isEmpty()) {
             throw new IllegalArgumentException("\"${\" has no closing \"}\"");
         }
-        String variable = found.group(1).strip();
+        String variable = found.group("name").strip();
         Matcher match = MATCH.matcher(variable);
         if (match.matches()) {
             int number = Integer.parseInt(match.group(1));
