@@ -1,9 +1,6 @@
 package registry.agent.config;
 
-import static registry.agent.config.ConfigException.throwIf;
-
 import java.util.EnumMap;
-import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import registry.agent.config.AgentConfig.Acl;
@@ -16,8 +13,6 @@ import registry.server.config.AclConfig;
  * Converts the {@code acl} section and the equivalent top-level keys of older Consul versions to the ACL configuration.
  */
 record AclBinder(Settings settings, Settings acl, Consumer<String> warnings) {
-    private static final List<String> DOWN_POLICIES = List.of("extend-cache", "async-cache", "allow", "deny");
-
     Acl bind() {
         boolean hasAclDatacenter = !settings.getString("acl_datacenter").isEmpty();
         boolean enabled = acl.getBoolean("enabled", hasAclDatacenter);
@@ -43,8 +38,9 @@ record AclBinder(Settings settings, Settings acl, Consumer<String> warnings) {
                     "acl.%s has no effect because ACLs are not enabled: set acl.enabled to true, or set it to false to run without ACLs"
                             .formatted(keyRequiringAcls));
         }
-        String downPolicy = text("down_policy", "acl_down_policy");
-        throwIf(!DOWN_POLICIES.contains(downPolicy), "invalid ACL down policy \"%s\"", downPolicy);
+        String downPolicyName = text("down_policy", "acl_down_policy");
+        DownPolicy downPolicy = DownPolicy.of(downPolicyName)
+                .orElseThrow(() -> new ConfigException("invalid ACL down policy \"%s\"".formatted(downPolicyName)));
         Map<AgentTokenType, String> tokens = new EnumMap<>(AgentTokenType.class);
         for (AgentTokenType type : AgentTokenType.values()) {
             String token = tokenSettings.getString(type.toString());

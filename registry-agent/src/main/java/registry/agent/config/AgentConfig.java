@@ -168,11 +168,8 @@ public record AgentConfig(
     /** The settings of {@code log_file}. A path that ends with a slash names a directory. */
     public record LogFile(String path, long rotateBytes, Duration rotateDuration, int rotateMaxFiles) {}
 
-    /**
-     * The ACL settings. The value of {@code downPolicy} is {@code extend-cache}, {@code async-cache}, {@code allow} or
-     * {@code deny}.
-     */
-    public record Acl(AclConfig server, String downPolicy, AgentTokens.Config tokens) {}
+    /** The ACL settings. */
+    public record Acl(AclConfig server, DownPolicy downPolicy, AgentTokens.Config tokens) {}
 
     /** The owner and mode of Unix sockets. An empty value keeps the system's default. */
     public record UnixSockets(String user, String group, String mode) {

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import registry.agent.check.CheckDefinition;
 import registry.agent.config.AgentConfig;
+import registry.agent.config.DownPolicy;
 import registry.agent.local.CheckIds;
 import registry.api.HealthCheck;
 import registry.api.duration.GoDuration;
@@ -73,7 +74,7 @@ record SettingsCheck(AgentConfig config, JsonNode settings, Collection<String> w
     }
 
     private void checkAcls() {
-        if (config.acl().downPolicy().equals("deny")) {
+        if (config.acl().downPolicy() == DownPolicy.DENY) {
             warnings.add("With acl.down_policy = \"deny\", this agent rejects requests as soon as it "
                     + "loses the servers, regardless of acl.token_ttl. TTL checks can then "
                     + "expire and release their locks. To prevent that, use \"extend-cache\"");

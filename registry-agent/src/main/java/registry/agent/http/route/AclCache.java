@@ -23,6 +23,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
+import registry.agent.config.DownPolicy;
 import registry.agent.token.AgentTokenType;
 import registry.agent.token.AgentTokens;
 import registry.api.ApiException;
@@ -79,7 +80,7 @@ public final class AclCache implements AutoCloseable {
 
     private final ServerClient serverClient;
     private final AgentTokens agentTokens;
-    private final String downPolicy;
+    private final DownPolicy downPolicy;
     private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
     private final Clock clock;
     private final Authorizer recovery;
@@ -247,7 +248,7 @@ public final class AclCache implements AutoCloseable {
     }
 
     /**
-     * Returns the current permissions of a loaded token, without blocking.
+     * Returns the current permissions of a loaded token and marks it as used, without blocking.
      *
      * @throws ApiException FORBIDDEN if the token is not cached, was deleted or has expired; NO_LEADER if the servers
      *     are unreachable and the down policy is {@code deny}
@@ -257,7 +258,11 @@ public final class AclCache implements AutoCloseable {
             return recovery;
         }
         CachedToken cached = tokens.get(secret);
-        Authorizer authorizer = cached == null ? null : cached.currentAuthorizer();
+        Authorizer authorizer = null;
+        if (cached != null) {
+            cached.lastUsedNanos = clock.nanos();
+            authorizer = cached.currentAuthorizer();
+        }
         if (authorizer == null) {
             throw new ApiException(ApiException.Kind.FORBIDDEN, ErrorTexts.ACL_NOT_FOUND);
         }
@@ -358,20 +363,17 @@ public final class AclCache implements AutoCloseable {
 
         @Nullable
         Authorizer currentAuthorizer() {
-            lastUsedNanos = clock.nanos();
             if (clock.now().isAfter(expiresAt)) {
                 return null;
             }
-            if (serversUnreachable) {
-                switch (downPolicy) {
-                    case "allow" -> {
-                        return Authorizer.ALLOW_ALL;
-                    }
-                    case "deny" -> throw ApiException.noLeader();
-                    default -> {}
-                }
+            if (!serversUnreachable) {
+                return authorizer;
             }
-            return authorizer;
+            return switch (downPolicy) {
+                case EXTEND_CACHE -> authorizer;
+                case ALLOW -> Authorizer.ALLOW_ALL;
+                case DENY -> throw ApiException.noLeader();
+            };
         }
 
         /**
@@ -429,8 +431,8 @@ public final class AclCache implements AutoCloseable {
                 serversUnreachable = false;
                 return true;
             }
-            serversUnreachable =
-                    error.kind() != ApiException.Kind.FORBIDDEN && (authorizer != null || downPolicy.equals("allow"));
+            serversUnreachable = error.kind() != ApiException.Kind.FORBIDDEN
+                    && (authorizer != null || downPolicy == DownPolicy.ALLOW);
             return serversUnreachable;
         }
     }
