@@ -206,7 +206,7 @@ public final class HttpApi implements AutoCloseable {
         if (DisconnectWatch.isHttp2(request)) {
             // The request may not have reached the RootHandler, and flow control can delay this
             // response on every stream of the connection.
-            var _ = new RequestMemory(connections, request);
+            RequestMemory.chargeRequest(connections, request);
         }
         int status = response.getStatus();
         if (status == HttpStatus.HTTP_VERSION_NOT_SUPPORTED_505 || status == HttpStatus.NOT_IMPLEMENTED_501) {

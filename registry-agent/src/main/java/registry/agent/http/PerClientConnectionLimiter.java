@@ -130,11 +130,13 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
     }
 
     /**
-     * Returns a 429 response if the client is over its limit, and otherwise null. The limit counts concurrent requests
-     * for HTTP/2, and connections for HTTP/1.
+     * Records a new request, and must be called once for each. The limit counts concurrent requests for HTTP/2, and
+     * connections for HTTP/1.
+     *
+     * @return a 429 response if the client is over its limit, and otherwise null
      */
     @Nullable
-    ApiResponse checkLimit(Request request) {
+    ApiResponse admit(Request request) {
         ConnectionMetaData metaData = request.getConnectionMetaData();
         Connection connection = metaData.getConnection();
         Open known = connections.get(connection);

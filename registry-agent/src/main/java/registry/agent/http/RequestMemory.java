@@ -45,18 +45,23 @@ final class RequestMemory {
     @GuardedBy("this")
     private boolean isInputCharged;
 
-    /** Charges a request to its connection until the request completes. */
-    RequestMemory(PerClientConnectionLimiter connections, Request request) {
+    private RequestMemory(PerClientConnectionLimiter connections, Request request) {
         this.connections = connections;
         connection = request.getConnectionMetaData().getConnection();
         requestBytes = sizeOf(request);
-        charge(requestBytes);
-        Request.addCompletionListener(request, _ -> complete());
-        if (connection instanceof HttpConnection http1
+    }
+
+    /** Charges a request to its connection until the request completes. May close the connection. */
+    static RequestMemory chargeRequest(PerClientConnectionLimiter connections, Request request) {
+        var memory = new RequestMemory(connections, request);
+        memory.charge(memory.requestBytes);
+        Request.addCompletionListener(request, _ -> memory.complete());
+        if (memory.connection instanceof HttpConnection http1
                 && !http1.isRequestBufferEmpty()
                 && !BodyReader.hasBody(request)) {
-            chargeUnreadInput();
+            memory.chargeUnreadInput();
         }
+        return memory;
     }
 
     private static long sizeOf(Request request) {

@@ -57,7 +57,7 @@ final class RootHandler extends Handler.Abstract {
                             mayHaveSecret
                                     ? routed.route().path()
                                     : routed.request().path(),
-                            query.isEmpty() ? "" : "?" + query,
+                            query,
                             Request.getRemoteAddr(request),
                             Request.getRemotePort(request),
                             GoDuration.format(Duration.ofNanos(System.nanoTime() - request.getBeginNanoTime()))));
@@ -66,8 +66,8 @@ final class RootHandler extends Handler.Abstract {
 
     @Override
     public boolean handle(Request request, Response response, Callback callback) {
-        var memory = new RequestMemory(connections, request);
-        ApiResponse rejection = connections.checkLimit(request);
+        var memory = RequestMemory.chargeRequest(connections, request);
+        ApiResponse rejection = connections.admit(request);
         if (rejection != null) {
             services.writer().send(request, response, callback, rejection);
             return true;

@@ -27,7 +27,7 @@ class PerClientConnectionLimiterTest {
         server.setHandler(new Handler.Abstract() {
             @Override
             public boolean handle(Request request, Response response, Callback callback) {
-                assertThat(connections.checkLimit(request)).isNull();
+                assertThat(connections.admit(request)).isNull();
                 callback.succeeded();
                 return true;
             }

@@ -67,8 +67,8 @@ class UrlTextTest {
         assertThat(query.has("flag")).isTrue();
         assertThat(query.first("flag")).isEmpty();
         assertThat(query.has("c")).isFalse();
-        assertThat(query.encoded()).isEqualTo("a=1&b=2&b=3&e=&flag=");
-        assertThat(query.without("b", "e").encoded()).isEqualTo("a=1&flag=");
+        assertThat(query.encoded()).isEqualTo("?a=1&b=2&b=3&e=&flag=");
+        assertThat(query.without("b", "e").encoded()).isEqualTo("?a=1&flag=");
         assertThat(QueryString.parse("a=%z")).isNull();
     }
 }

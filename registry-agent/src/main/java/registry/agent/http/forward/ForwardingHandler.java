@@ -136,31 +136,33 @@ final class ForwardingHandler {
      * Runs a query with the options of an HTTP request for another route, and returns only the headers of its response.
      */
     List<Header> readHeaders(RpcRoute route, ApiRequest request) throws InterruptedException {
-        return serveRead(read(route, request), request.client()).headers();
+        return serveRead(parseRead(route, request), request.client()).headers();
     }
 
     private RouteHandler readHandler(RpcRoute route) {
         return new RouteHandler() {
             @Override
             public ApiResponse handle(ApiRequest request) throws InterruptedException {
-                return ForwardingHandler.this.serveRead(read(route, request), request.client());
+                return ForwardingHandler.this.serveRead(parseRead(route, request), request.client());
             }
 
             // Serves a read from the state of the server in this process, without blocking. Returns
             // null if that is not possible, for example on a client agent or for a blocking query.
             @Override
             public @Nullable ApiResponse tryHandle(ApiRequest request) {
-                Read read = read(route, request);
+                Read read = parseRead(route, request);
                 ApiResponse response = read.options().minIndex() == 0
                                 && !read.options().maxStale().isPositive()
                         ? serverClient.tryQuery(read.request())
                         : null;
-                return response == null ? null : ForwardingHandler.this.toHttpResponse(read, response, true);
+                return response == null
+                        ? null
+                        : ForwardingHandler.this.toHttpResponse(read, response, /* isCacheHit= */ true);
             }
         };
     }
 
-    private Read read(RpcRoute route, ApiRequest request) {
+    private Read parseRead(RpcRoute route, ApiRequest request) {
         boolean discovery = route.has(RouteFlag.DISCOVERY);
         ReadOptions options = ReadOptions.of(request, config.queries(), discovery);
         String datacenter = RequestTarget.datacenter(request);
@@ -194,12 +196,12 @@ final class ForwardingHandler {
         ApiResponse cached = cacheable ? agentCache.find(read.request()) : null;
         RequestContext.throwIfAbandoned();
         if (cached != null && !isTooOld(cached, maxStale)) {
-            return toHttpResponse(read, cached, true);
+            return toHttpResponse(read, cached, /* isCacheHit= */ true);
         }
         // At this point, any cached response is too stale to use. A blocking query that got such a
         // response has already waited in the cache, so it must not wait again on the server.
         ServerRequest request = cached == null ? read.request() : read.request().waiting(0, Duration.ZERO);
-        ApiResponse response = read(request, maxStale);
+        ApiResponse response = queryServers(request, maxStale);
         if (cacheable) {
             agentCache.put(client, serverClient, read.request(), response);
         }
@@ -243,7 +245,7 @@ final class ForwardingHandler {
         return maxStale.isPositive() && response.lastContactMillis() > maxStale.toMillis();
     }
 
-    private ApiResponse read(ServerRequest request, Duration maxStale) throws InterruptedException {
+    private ApiResponse queryServers(ServerRequest request, Duration maxStale) throws InterruptedException {
         ApiResponse response;
         try {
             response = serverClient.call(request);
@@ -271,7 +273,7 @@ final class ForwardingHandler {
     /** Returns a mutable list of the headers that all read responses have. */
     static List<Header> queryHeaders(ApiResponse response) {
         var headers = new ArrayList<Header>(6);
-        headers.add(new Header("X-Consul-Index", Long.toString(Math.max(1, response.index()))));
+        headers.add(new Header(ReadOptions.INDEX_HEADER, Long.toString(Math.max(1, response.index()))));
         headers.add(new Header(
                 "X-Consul-Knownleader", Boolean.toString(response.queryMeta().leader())));
         headers.add(new Header("X-Consul-Lastcontact", Long.toString(response.lastContactMillis())));
@@ -288,6 +290,10 @@ final class ForwardingHandler {
             headers.add(FILTERED);
         }
         return headers;
+    }
+
+    boolean isForLocalDatacenter(ApiRequest request) {
+        return isLocalDatacenter(RequestTarget.datacenter(request));
     }
 
     /** Returns whether the name is empty or that of the local datacenter. */

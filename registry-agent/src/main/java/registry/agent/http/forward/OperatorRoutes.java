@@ -31,7 +31,7 @@ import registry.server.operator.StatusEndpoint;
  */
 record OperatorRoutes(
         ServerClient serverClient, ForwardingHandler forwarder, Membership membership, String datacenter) {
-    private static final String PROTOCOL = "3";
+    private static final String RAFT_PROTOCOL_VERSION = "3";
 
     void addTo(RouteTable.Builder table) {
 
@@ -63,22 +63,19 @@ record OperatorRoutes(
      * @param localView returns this agent's view of the local datacenter
      * @param route the RPC to use for a remote datacenter
      */
-    @SuppressWarnings("ReferenceEquality")
     private RouteHandler status(Function<ServerClient, Object> localView, RpcRoute route) {
         return request -> {
-            ServerClient servers = forwarder.servers(request);
-            if (servers == serverClient) {
-                return ApiResponse.json(request, localView.apply(servers));
+            if (forwarder.isForLocalDatacenter(request)) {
+                return ApiResponse.json(request, localView.apply(serverClient));
             }
             // Like the local view, the response needs neither a valid token nor a leader.
             var query = ServerRequest.of(route, Credential.NONE).with(Consistency.STALE);
-            return ApiResponse.json(servers.call(query).body());
+            return ApiResponse.json(forwarder.servers(request).call(query).body());
         };
     }
 
-    @SuppressWarnings("ReferenceEquality")
     private ApiResponse raftConfiguration(ApiRequest request) throws InterruptedException {
-        return request.query().has("stale") && forwarder.servers(request) == serverClient
+        return request.query().has("stale") && forwarder.isForLocalDatacenter(request)
                 ? ApiResponse.json(request, localRaftConfiguration())
                 : forwarder.forward(OperatorEndpoint.RAFT_CONFIGURATION, request);
     }
@@ -97,7 +94,7 @@ record OperatorRoutes(
                 }
             }
             boolean isLeader = leader.equals(Optional.of(address));
-            rows.add(new RaftServer(id, node, address, isLeader, PROTOCOL, true));
+            rows.add(new RaftServer(id, node, address, isLeader, RAFT_PROTOCOL_VERSION, /* voter= */ true));
         }
         return new RaftConfiguration(rows, 0);
     }

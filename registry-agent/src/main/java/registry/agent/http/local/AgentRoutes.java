@@ -214,8 +214,8 @@ record AgentRoutes(AgentConfig config, ServerClient servers, Membership membersh
                 .filter(each -> each.name().equalsIgnoreCase(node))
                 .findAny()
                 .orElse(null);
-        boolean hasAcls = request.isAclEnabled();
-        if (member == null && hasAcls && removeProtectedNode(request, false)) {
+        boolean hasAcls = !request.authorizer().isUnrestricted();
+        if (member == null && hasAcls && removeProtectedNode(request, /* hasFailed= */ false)) {
             return ApiResponse.empty(200);
         }
         // Gossip comes first, because it works without a leader.

@@ -75,11 +75,15 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
         };
     }
 
-    void addTo(RouteTable.Builder table) {
+    /** Makes this agent ignore the received events whose filters do not match it. */
+    void installEventFilter() {
         membership
                 .events()
                 .setFilter(event -> matchesFilters(
                         event, config.node().name(), local.services().values()));
+    }
+
+    void addTo(RouteTable.Builder table) {
         table.with(RequiredPermission.HANDLER, RouteFlag.DATACENTER).add("PUT", "/v1/event/fire/", this::fire);
         table.with(RequiredPermission.HANDLER).add("GET", "/v1/event/list", this::list, RouteFlag.WAITS);
     }
@@ -99,8 +103,8 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
                 validateRegex("node", query.first("node")),
                 validateRegex("service", query.first("service")),
                 validateRegex("tag", query.first("tag")),
-                1,
-                0);
+                /* version= */ 1,
+                /* lTime= */ 0);
         if (!event.tagFilter().isEmpty() && event.serviceFilter().isEmpty()) {
             throw ApiException.rejected("Cannot provide tag filter without service filter");
         }
@@ -150,7 +154,7 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
                             : options.maxWait());
         }
         List<UserEvent> events = matching(request);
-        return request.respond(() -> events).with("X-Consul-Index", index(events));
+        return request.respond(() -> events).with(ReadOptions.INDEX_HEADER, index(events));
     }
 
     /** Returns the events that the caller may read, filtered by the {@code name} parameter. */

@@ -8,7 +8,7 @@ import registry.agent.local.LocalState;
 import registry.agent.metrics.Metrics;
 import registry.rpc.ServerClient;
 
-/** Registers all routes that this agent serves locally. */
+/** Registers all routes that this agent serves locally, and the filter for the user events that they list. */
 public final class LocalRoutes {
     private LocalRoutes() {}
 
@@ -29,7 +29,9 @@ public final class LocalRoutes {
         new AgentCheckRoutes(local).addTo(table);
         new AgentMetricsRoutes(metrics).addTo(table);
         new KeyringRoutes(membership, config.node().datacenter()).addTo(table);
-        new EventRoutes(config, membership, local).addTo(table);
+        var events = new EventRoutes(config, membership, local);
+        events.installEventFilter();
+        events.addTo(table);
         new MonitorRoutes(control, config.node().name()).addTo(table);
         ReadinessRoute.of(config, serverClient, local::nameProblem).addTo(table);
         new UiRoutes(current).addTo(table);

@@ -158,11 +158,6 @@ public record ApiRequest(
         return aclCache == null ? () -> {} : aclCache.retain(token);
     }
 
-    /** Returns false if every request is allowed, because the cluster has no ACLs. */
-    public boolean isAclEnabled() {
-        return !authorizer().isUnrestricted();
-    }
-
     /** Returns the token secret sent with the request, if any. Does not fall back to the agent's default token. */
     public Optional<String> sentToken() {
         return RequestTokenParser.parse(query, headers);

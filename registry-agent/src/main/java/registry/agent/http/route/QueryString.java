@@ -20,11 +20,12 @@ public final class QueryString {
     /** The maximum number of parameters. The number is limited because each lookup is a linear scan. */
     private static final int MAX_PARAMETERS = 1_000;
 
-    /** Alternating names and values. */
-    private final List<String> pairs;
+    private record Parameter(String name, String value) {}
 
-    private QueryString(List<String> pairs) {
-        this.pairs = pairs;
+    private final List<Parameter> parameters;
+
+    private QueryString(List<Parameter> parameters) {
+        this.parameters = parameters;
     }
 
     /**
@@ -36,7 +37,7 @@ public final class QueryString {
         if (raw == null || raw.isEmpty()) {
             return EMPTY;
         }
-        var pairs = new ArrayList<String>(8);
+        var parameters = new ArrayList<Parameter>(4);
         int index = 0;
         while (index <= raw.length()) {
             int end = raw.indexOf('&', index);
@@ -44,7 +45,7 @@ public final class QueryString {
                 end = raw.length();
             }
             if (end > index) {
-                if (pairs.size() == 2 * MAX_PARAMETERS) {
+                if (parameters.size() == MAX_PARAMETERS) {
                     throw ApiException.badRequest("A URL may have at most %d parameters".formatted(MAX_PARAMETERS));
                 }
                 int equals = raw.indexOf('=', index, end);
@@ -54,49 +55,43 @@ public final class QueryString {
                 if (name == null || value == null) {
                     return null;
                 }
-                pairs.add(name);
-                pairs.add(value);
+                parameters.add(new Parameter(name, value));
             }
             index = end + 1;
         }
-        return new QueryString(pairs);
+        return new QueryString(parameters);
     }
 
     /** Returns whether there are no parameters. */
     public boolean isEmpty() {
-        return pairs.isEmpty();
+        return parameters.isEmpty();
     }
 
     public boolean has(String name) {
-        return find(name) >= 0;
+        return find(name) != null;
     }
 
     /** Returns the first value of a parameter, or an empty string if it is absent. */
     public String first(String name) {
-        int index = find(name);
-        return index < 0 ? "" : pairs.get(index + 1);
+        Parameter found = find(name);
+        return found == null ? "" : found.value();
     }
 
     /** Returns all values of a parameter, or an empty list if it is absent. */
     public List<String> all(String name) {
-        if (find(name) < 0) {
+        if (!has(name)) {
             return List.of();
         }
-        var values = new ArrayList<String>();
-        for (int index = 0; index < pairs.size(); index += 2) {
-            if (pairs.get(index).equals(name)) {
-                values.add(pairs.get(index + 1));
-            }
-        }
-        return List.copyOf(values);
+        return parameters.stream()
+                .filter(each -> each.name().equals(name))
+                .map(Parameter::value)
+                .toList();
     }
 
     /** Returns the distinct parameter names in the order of their first occurrence. */
     public Set<String> names() {
         var names = new LinkedHashSet<String>();
-        for (int index = 0; index < pairs.size(); index += 2) {
-            names.add(pairs.get(index));
-        }
+        parameters.forEach(each -> names.add(each.name()));
         return names;
     }
 
@@ -115,30 +110,28 @@ public final class QueryString {
 
     /** Returns a copy without the given parameters. */
     public QueryString without(String... names) {
-        var remaining = new ArrayList<String>(pairs.size());
-        for (int index = 0; index < pairs.size(); index += 2) {
-            if (!List.of(names).contains(pairs.get(index))) {
-                remaining.addAll(pairs.subList(index, index + 2));
-            }
-        }
+        List<String> omitted = List.of(names);
+        var remaining = new ArrayList<>(parameters);
+        remaining.removeIf(each -> omitted.contains(each.name()));
         return new QueryString(remaining);
     }
 
-    /** Returns the parameters sorted by name and percent-encoded, such as {@code acquire=x&cas=1}. */
+    /**
+     * Returns the parameters sorted by name and percent-encoded, such as {@code ?acquire=x&cas=1}, or an empty string
+     * if there are none.
+     */
     public String encoded() {
         var sorted = new UrlQuery();
-        for (int index = 0; index < pairs.size(); index += 2) {
-            sorted.add(pairs.get(index), pairs.get(index + 1));
-        }
-        return sorted.encoded().replaceFirst("[?]", "");
+        parameters.forEach(each -> sorted.add(each.name(), each.value()));
+        return sorted.encoded();
     }
 
-    private int find(String name) {
-        for (int index = 0; index < pairs.size(); index += 2) {
-            if (pairs.get(index).equals(name)) {
-                return index;
+    private @Nullable Parameter find(String name) {
+        for (Parameter parameter : parameters) {
+            if (parameter.name().equals(name)) {
+                return parameter;
             }
         }
-        return -1;
+        return null;
     }
 }

@@ -18,6 +18,12 @@ import registry.rpc.Consistency;
  */
 public record ReadOptions(Consistency consistency, Duration maxStale, boolean cached, long minIndex, Duration maxWait) {
 
+    /** The response header whose value a client passes as the {@code index} of its next blocking query. */
+    public static final String INDEX_HEADER = "X-Consul-Index";
+
+    /** The response header whose value a client passes as the {@code hash} of its next blocking query. */
+    public static final String HASH_HEADER = "X-Consul-Contenthash";
+
     /** Returns the value of the {@code X-Consul-Effective-Consistency} header. */
     public String effective() {
         return switch (consistency) {
