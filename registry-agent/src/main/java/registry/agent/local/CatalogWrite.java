@@ -51,6 +51,14 @@ sealed interface CatalogWrite {
      * empty.
      */
     record Deregister(String serviceId, String checkId) implements CatalogWrite {
+        static Deregister ofService(String serviceId) {
+            return new Deregister(serviceId, "");
+        }
+
+        static Deregister ofCheck(String checkId) {
+            return new Deregister("", checkId);
+        }
+
         @Override
         public List<String> checkIds() {
             return checkId.isEmpty() ? List.of() : List.of(checkId);

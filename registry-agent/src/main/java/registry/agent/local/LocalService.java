@@ -1,5 +1,6 @@
 package registry.agent.local;
 
+import java.util.List;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.ServiceDefinition;
@@ -20,8 +21,7 @@ final class LocalService {
      */
     AgentService view;
 
-    @Nullable
-    AgentService hashed;
+    private @Nullable AgentService hashed;
 
     /** The charge in {@link LocalMemory}, or 0 until it is needed. */
     long memoryBytes;
@@ -51,6 +51,12 @@ final class LocalService {
                 && replacement.definition.enableTagOverride()
                 && definition.name().equals(replacement.definition.name())
                 && definition.tags().equals(replacement.definition.tags());
+    }
+
+    /** Replaces the tags with those from the catalog. */
+    void overrideTags(List<String> tags) {
+        view = view.withTags(tags);
+        hashed = null;
     }
 
     String group() {

@@ -17,7 +17,7 @@ record Registrant(Authority authority, Source source, Runnable admission) {
         return new Registrant(new Authority.Caller(caller), Source.API, admission);
     }
 
-    /** Returns the agent as it loads definitions at startup. */
+    /** Returns the agent as it loads definitions, at startup or on reload. */
     static Registrant startup(Source source) {
         return new Registrant(Authority.Agent.INSTANCE, source, () -> {});
     }

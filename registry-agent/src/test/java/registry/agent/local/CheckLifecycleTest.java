@@ -121,7 +121,7 @@ class CheckLifecycleTest {
         LocalCheck check = tables.checkEntry("app");
         remove();
 
-        assertThat(check.start(() -> {})).isFalse();
+        assertThat(check.attachJob(() -> {})).isFalse();
         assertThat(check.updateStatus(PASSING, "", Origin.RUN, clock)).isNull();
     }
 
