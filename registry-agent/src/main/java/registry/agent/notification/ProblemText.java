@@ -110,7 +110,7 @@ record ProblemText(
         String id = check.checkId();
         if (id.equals(HealthCheck.SERF_HEALTH)) {
             return "node unreachable";
-        } else if (id.equals(HealthCheck.NODE_MAINTENANCE) || id.startsWith(HealthCheck.SERVICE_MAINTENANCE_PREFIX)) {
+        } else if (HealthCheck.isMaintenance(id)) {
             return "in maintenance";
         }
         boolean isWarning = CheckStatus.countedAs(check.status()) == CheckStatus.WARNING;

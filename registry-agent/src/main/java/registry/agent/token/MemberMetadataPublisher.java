@@ -16,6 +16,8 @@ import registry.server.acl.StateTokenResolver;
 
 /** The only writer of this node's gossiped metadata. It merges the entries of the agent's components. */
 public final class MemberMetadataPublisher {
+    private static final String UNKNOWN_NODE_INDEX = "0";
+
     private final Consumer<SortedMap<String, String>> gossip;
 
     @GuardedBy("this")
@@ -36,19 +38,19 @@ public final class MemberMetadataPublisher {
     public MemberMetadataPublisher(Consumer<SortedMap<String, String>> gossip, String secret) {
         this.gossip = gossip;
         agentMetadata.put(StateTokenResolver.NODE_METADATA_KEY, StateTokenResolver.digest(secret));
-        agentMetadata.put(NODE_INDEX, "0");
+        agentMetadata.put(NODE_INDEX, UNKNOWN_NODE_INDEX);
     }
 
     /**
-     * Publishes {@code metadata} in place of that of the previous call, together with this agent's own entries. Does
-     * not block.
+     * Publishes {@code metadata} in place of that of the previous call, together with this agent's own entries. Resets
+     * the node index if the cluster ID has changed. Does not block.
      */
     public synchronized void publish(SortedMap<String, String> metadata) {
         callerMetadata = metadata;
         String clusterId = agentMetadata.getOrDefault(CLUSTER_ID, metadata.getOrDefault(CLUSTER_ID, ""));
         if (!publishedClusterId.isEmpty() && !publishedClusterId.equals(clusterId)) {
             // An index from the previous cluster could exceed that of the name's new owner.
-            agentMetadata.put(NODE_INDEX, "0");
+            agentMetadata.put(NODE_INDEX, UNKNOWN_NODE_INDEX);
         }
         publishedClusterId = clusterId;
         var all = new TreeMap<>(metadata);

@@ -29,11 +29,16 @@ public record NodeClient(ServerClient serverClient, AgentTokens tokens, String n
         implements ServerClient.Forwarding {
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
-        ServerRequest identified = request.route() == AgentNodeEndpoint.REGISTER
-                ? request.derive(request.route(), StateTokenResolver.digest(tokens.nodeSecret()), request.params())
-                        .withBody(request.body())
-                : request;
+        ServerRequest identified = request.route() == AgentNodeEndpoint.REGISTER ? withNodeDigest(request) : request;
         return serverClient.call(request.token().isEmpty() ? identified.withToken(secretFor(request)) : identified);
+    }
+
+    /** Identifies this installation in a {@linkplain AgentNodeEndpoint#REGISTER registration}. */
+    private ServerRequest withNodeDigest(ServerRequest registration) {
+        String digest = StateTokenResolver.digest(tokens.nodeSecret());
+        return registration
+                .derive(registration.route(), digest, registration.params())
+                .withBody(registration.body());
     }
 
     /** Returns null, because selecting the token may block. */
