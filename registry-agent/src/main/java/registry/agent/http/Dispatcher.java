@@ -1,11 +1,8 @@
 package registry.agent.http;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import java.io.IOException;
 import java.net.InetAddress;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.IdentityHashMap;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
@@ -22,7 +19,6 @@ import registry.agent.http.route.RouteTable;
 import registry.agent.metrics.Metrics;
 import registry.agent.metrics.Series;
 import registry.api.ApiException;
-import registry.api.ErrorTexts;
 import registry.common.limit.LogRateLimiter;
 import registry.common.limit.RequestFailureLog;
 import registry.common.os.DurableFiles;
@@ -35,7 +31,6 @@ import registry.rpc.RouteFlag;
  */
 final class Dispatcher {
     private static final Logger log = LoggerFactory.getLogger(Dispatcher.class);
-    private static final byte[] UNKNOWN_TOKEN = ErrorTexts.ACL_NOT_FOUND.getBytes(UTF_8);
     private static final String STATUS_HEADER = "X-Registry-Status";
     private final AgentConfig config;
     private final AclCache tokens;
@@ -101,6 +96,9 @@ final class Dispatcher {
             }
         } catch (ApiException e) {
             failures.logIfBug(route.label(), e);
+            if (e.isTokenUnknown() && request.sentToken().isPresent()) {
+                logUnknownToken(route, request.client());
+            }
             response = Exchange.errorResponse(route, e);
         } catch (InterruptedException e) {
             // The thread is interrupted when the client disconnects or the agent shuts down.
@@ -113,11 +111,6 @@ final class Dispatcher {
             // Also catch Error, such as a failure to create a thread. Otherwise the client would never get a response.
             failures.log(route.label(), e);
             response = ApiResponse.text(500, "Internal error, see the agent's log");
-        }
-        if (response.status() == 403
-                && Arrays.equals(response.body(), UNKNOWN_TOKEN)
-                && request.sentToken().isPresent()) {
-            logUnknownToken(route, request.client());
         }
         Series latency = latencyByRoute.get(route);
         if (latency != null) {

@@ -19,6 +19,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
@@ -35,6 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.SingleServer;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.TestConfigs;
+import registry.agent.log.AgentLog;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
@@ -726,6 +728,19 @@ class RoutePermissionsTest {
                 .isNull();
         assertThat(send(tokens.get(1), "GET", "/v1/kv/app/b?keys", "").header(filtered))
                 .isNull();
+    }
+
+    @Test
+    void warnsAboutUnknownTokenButNotAboutMissingPolicy() throws IOException {
+        List<String> lines = new CopyOnWriteArrayList<>();
+        try (var _ = AgentLog.tap("warn", false, lines::add)) {
+            assertThat(send("root", "GET", "/v1/acl/policy/" + NONE, "").text()).isEqualTo("ACL not found");
+            assertThat(send("unknown", "GET", "/v1/acl/token/self", "").text()).isEqualTo("ACL not found");
+        }
+        assertThat(lines)
+                .filteredOn(line -> line.contains("unknown ACL token"))
+                .noneMatch(line -> line.contains("/v1/acl/policy/"))
+                .anyMatch(line -> line.contains("/v1/acl/token/self"));
     }
 
     @Test
