@@ -50,7 +50,7 @@ import registry.api.Node;
 import registry.common.identity.MembershipView;
 import registry.common.os.AsyncLogStream;
 import registry.common.os.DurableFiles;
-import registry.common.os.HostEnvironment;
+import registry.common.os.LaunchMechanism;
 import registry.common.systemd.SystemdNotifier;
 import registry.common.task.Clock;
 import registry.rpc.ServerClient;
@@ -106,7 +106,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         AgentConfig config = loaded.config();
         // On a server with a large heap, forking would delay requests; see docs/internals/performance.md.
         if (!config.node().server()) {
-            HostEnvironment.startProcessesByForking();
+            LaunchMechanism.preferFork();
         }
         if (config.log().json()) {
             AsyncLogStream.setTransformer(AgentLog::jsonLine);

@@ -277,7 +277,7 @@ public final class Main {
 
     /** Runs a command using this process's standard streams and environment, and returns the exit code. */
     static int run(String[] args) {
-        // The agent must not read its environment yet; see HostEnvironment.startProcessesByForking.
+        // The agent must not read its environment yet; see LaunchMechanism.
         Map<String, String> environment = isAgent(args) ? Map.of() : System.getenv();
         // The launcher script sets these properties.
         var terminal = new Terminal(

@@ -1,12 +1,8 @@
 package registry.common.harness;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
+import registry.common.os.LaunchMechanism;
 
 /**
  * The private directory through which {@code registry test-cluster} controls one of its agents. An agent without such a
@@ -20,7 +16,8 @@ public final class AgentDirectory {
     /** The name of the environment variable, whose value is {@code PID:PATH}. */
     public static final String VARIABLE = "REGISTRY_TEST_AGENT";
 
-    private static final Optional<Path> OF_THIS_PROCESS = parse(readVariable());
+    private static final Optional<Path> OF_THIS_PROCESS =
+            LaunchMechanism.earlyGetenv(VARIABLE).flatMap(AgentDirectory::parse);
 
     private AgentDirectory() {}
 
@@ -34,27 +31,7 @@ public final class AgentDirectory {
         return OF_THIS_PROCESS;
     }
 
-    /**
-     * Avoids {@link System#getenv}, because the configuration loader uses this class before the agent has called
-     * {@code HostEnvironment.startProcessesByForking}.
-     */
-    private static @Nullable String readVariable() {
-        try {
-            String environment = "\0" + new String(Files.readAllBytes(Path.of("/proc/self/environ")), UTF_8);
-            String prefix = "\0" + VARIABLE + "=";
-            int start = environment.indexOf(prefix);
-            return start < 0
-                    ? null
-                    : environment.substring(start + prefix.length(), environment.indexOf('\0', start + 1));
-        } catch (IOException unreadable) {
-            return null;
-        }
-    }
-
-    private static Optional<Path> parse(@Nullable String value) {
-        if (value == null) {
-            return Optional.empty();
-        }
+    private static Optional<Path> parse(String value) {
         return ProcessHandle.current()
                 .parent()
                 .map(parent -> parent.pid() + ":")

@@ -77,17 +77,6 @@ public final class HostEnvironment {
         return process;
     }
 
-    /**
-     * Makes this JVM start processes with {@code fork}, unless the user has chosen a mechanism. The JDK fixes the
-     * mechanism at the first process start or call of {@link System#getenv}, so this method must run before both.
-     *
-     * <p>The default mechanism runs the JDK's {@code jspawnhelper}, which fails once Java has been updated on disk.
-     * Forking needs no helper, but stalls the JVM in proportion to its memory.
-     */
-    public static void startProcessesByForking() {
-        System.getProperties().putIfAbsent("jdk.lang.Process.launchMechanism", "FORK");
-    }
-
     /** Returns an ID that changes when the host reboots, or empty if there is none. */
     public static Optional<String> bootId() {
         try {
