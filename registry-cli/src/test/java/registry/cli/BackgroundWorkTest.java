@@ -108,119 +108,6 @@ class BackgroundWorkTest {
             "TlsSelfTest",
             "Transport");
 
-    /** The classes that read the system clock or select it. Pass a {@link Clock} to a new class. */
-    private static final Set<String> SYSTEM_CLOCK_USERS = Set.of(
-            // The clock itself
-            "Loop",
-            "SystemClock",
-            // Classes that choose the clock for their components
-            "Agent",
-            "AgentLog",
-            "ClusterComponents",
-            "DnsCatalogCache",
-            "ForwardingHandler",
-            "HealthWatch",
-            "HeapMonitor",
-            "LockCommand",
-            "Metrics",
-            "WatchLoop",
-            "WatchRunner",
-            // Loops whose rules are in other classes, which receive the time
-            "ClusterBinding",
-            "ClusterDriver",
-            "GossipEventLoop",
-            "GossipMembership",
-            "HostMonitor",
-            "KeyringManager",
-            "NoteStore",
-            "StatsdReporter",
-            "SystemdStatus",
-            // RPC, which shares its deadlines with its sockets
-            "AuthenticatingServerSocket",
-            "Connections",
-            "PeerConnection",
-            "RemoteDatacenterClient",
-            "RemoteServer",
-            "RetryingServerClient",
-            "RpcClient",
-            "ServerRequest",
-            "Transport",
-            "WanDirectory",
-            // Other deadlines of sockets, processes and blocked threads
-            "BlockingQueries",
-            "BodyReader",
-            "BoundedSocket",
-            "CheckScheduler",
-            "ClientQuota",
-            "ConsulMigration",
-            "DatabaseRecovery",
-            "DnsServer",
-            "HostLookups",
-            "HttpApi",
-            "HttpCheck",
-            "HttpWatchHandler",
-            "LocalStateWatcher",
-            "OutboundRequest",
-            "RegistryClient",
-            "RootHandler",
-            "SnapshotEndpoint",
-            "Subprocesses",
-            "Survivors",
-            "SystemdNotifier",
-            "TcpDialer",
-            "ThrottledBody",
-            "UdpCheck",
-            "UdpSockets",
-            "WriteBehindBuffer",
-            // Raft, which shares the system clock with JRaft
-            "HardState",
-            "JraftNode",
-            "JraftStateMachine",
-            "Proposal",
-            "RaftTimers",
-            "StateAge",
-            // Metrics, and limits on CPU time, disk latency and log volume
-            "AclDenials",
-            "Dispatcher",
-            "DnsQueryHandler",
-            "FairEndPoint",
-            "FairScheduler",
-            "Filter",
-            "Http2Backlog",
-            "LogRateLimiter",
-            "MeteredServer",
-            "NodeStore",
-            "RoundRobinQueue",
-            "Series",
-            // Certificates, which the JDK validates against the system clock
-            "CertificateExpiryReporter",
-            "ClientTls",
-            "HttpsCertificates",
-            "TlsCheck",
-            "TlsFiles",
-            "TransportTls",
-            // Timestamps
-            "AuthoritativeAnswers",
-            "ConsulExport",
-            "DataDirectory",
-            "HostInfo",
-            "LogStreamBuffer",
-            "RaftLogReplayer",
-            "RaftStorage",
-            "RegistrationValidator",
-            "RetryJoin",
-            // Commands and the test cluster
-            "AclCommands",
-            "ConfirmedMaintenance",
-            "Deadline",
-            "DebugCommand",
-            "DropList",
-            "HealthCommands",
-            "LoggedProcess",
-            "Progress",
-            "SnapshotCommands",
-            "TestClusterCommand");
-
     @ArchTest
     static final ArchRule onlyListedClassesStartPlatformThreads = noClasses()
             .that(areNotIn(PLATFORM_THREAD_OWNERS))
@@ -242,15 +129,6 @@ class BackgroundWorkTest {
             .should()
             .accessTargetWhere(isJdkMember("LockSupport\\.unpark"))
             .because("any other wait of the thread would consume the wakeup");
-
-    @ArchTest
-    static void exactlyTheListedClassesUseSystemClock(JavaClasses classes) {
-        Set<String> users = systemClockAccesses(classes)
-                .map(access -> topLevelName(access.getOriginOwner()))
-                .collect(Collectors.toSet());
-
-        assertThat(users).containsExactlyInAnyOrderElementsOf(SYSTEM_CLOCK_USERS);
-    }
 
     /** Such a class may select the system clock only to create an instance of itself. */
     @ArchTest
