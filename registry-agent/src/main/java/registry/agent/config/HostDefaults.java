@@ -19,6 +19,14 @@ record HostDefaults(String hostName, List<HostAddress> addresses) {
     private static final Path IPV4_ROUTES = Path.of("/proc/net/route");
     private static final Path IPV6_ROUTES = Path.of("/proc/net/ipv6_route");
 
+    // The columns of IPV4_ROUTES and IPV6_ROUTES. Addresses and prefix lengths are hexadecimal.
+    private static final int IPV4_INTERFACE = 0;
+    private static final int IPV4_DESTINATION = 1;
+    private static final int IPV4_MASK = 7;
+    private static final int IPV6_DESTINATION = 0;
+    private static final int IPV6_PREFIX_LENGTH = 1;
+    private static final int IPV6_INTERFACE = 9;
+
     /** An address of a network interface. {@code bits} is its prefix length. */
     record HostAddress(String interfaceName, InetAddress address, int bits, boolean isUp, boolean hasDefaultRoute) {}
 
@@ -61,17 +69,19 @@ record HostDefaults(String hostName, List<HostAddress> addresses) {
     private static String defaultInterface() {
         for (String line : TextFiles.lines(IPV4_ROUTES)) {
             String[] columns = line.strip().split("\\s+", -1);
-            if (columns.length > 7 && columns[1].equals("00000000") && columns[7].equals("00000000")) {
-                return columns[0];
+            if (columns.length > IPV4_MASK
+                    && columns[IPV4_DESTINATION].equals("00000000")
+                    && columns[IPV4_MASK].equals("00000000")) {
+                return columns[IPV4_INTERFACE];
             }
         }
         for (String line : TextFiles.lines(IPV6_ROUTES)) {
             String[] columns = line.strip().split("\\s+", -1);
-            if (columns.length > 9
-                    && columns[0].equals("0".repeat(32))
-                    && columns[1].equals("00")
-                    && !columns[9].equals("lo")) {
-                return columns[9];
+            if (columns.length > IPV6_INTERFACE
+                    && columns[IPV6_DESTINATION].equals("0".repeat(32))
+                    && columns[IPV6_PREFIX_LENGTH].equals("00")
+                    && !columns[IPV6_INTERFACE].equals("lo")) {
+                return columns[IPV6_INTERFACE];
             }
         }
         return "";
