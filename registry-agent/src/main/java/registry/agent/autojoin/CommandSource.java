@@ -36,8 +36,8 @@ final class CommandSource implements AddressSource {
         var output = new OutputTail(MAX_OUTPUT_BYTES);
         var errors = new OutputTail(LookupErrors.MAX_REASON_LENGTH);
         try {
-            Thread errorReader = errors.read(process.getErrorStream());
-            output.read(process.getInputStream()).join();
+            Thread errorReader = errors.startReading(process.getErrorStream());
+            output.startReading(process.getInputStream()).join();
             errorReader.join();
             process.waitFor();
         } catch (InterruptedException e) {

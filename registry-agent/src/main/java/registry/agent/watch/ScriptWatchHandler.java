@@ -61,7 +61,7 @@ public record ScriptWatchHandler(
         Process process = pipeline.getFirst();
         try {
             var outputTail = new OutputTail(MAX_OUTPUT_BYTES);
-            Thread reader = outputTail.read(pipeline.getLast().getInputStream());
+            Thread reader = outputTail.startReading(pipeline.getLast().getInputStream());
             onStart.accept(process.toHandle());
             byte[] input = Json.write(result);
             // A write to a full pipe ignores both the timeout and interrupts.

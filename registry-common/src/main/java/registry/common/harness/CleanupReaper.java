@@ -5,9 +5,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.ProcessBuilder.Redirect;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
+import registry.common.os.ProcessStat;
 
 /**
  * A helper process that runs the registered cleanup commands in reverse order when this JVM exits. The commands also
@@ -97,11 +97,6 @@ public final class CleanupReaper {
 
     /** Returns the start time of a process in clock ticks since boot, or {@code "-"} if the process has exited. */
     public static String startTime(long pid) {
-        try {
-            String stat = Files.readString(Path.of("/proc/" + pid + "/stat"));
-            return stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1)[19];
-        } catch (IOException e) {
-            return "-";
-        }
+        return ProcessStat.of(pid).map(ProcessStat::startTime).orElse("-");
     }
 }

@@ -1,6 +1,5 @@
 package registry.common.harness;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
@@ -12,6 +11,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import registry.common.os.ProcessStat;
 
 /**
  * A child process that can be signaled and started again. The output of all runs is appended to one log file. The
@@ -103,12 +103,7 @@ public final class LoggedProcess {
     }
 
     private static boolean isSuspended(Path task) {
-        try {
-            String stat = Files.readString(task.resolve("stat"), ISO_8859_1);
-            return stat.startsWith("T", stat.lastIndexOf(')') + 2);
-        } catch (IOException exited) {
-            return false;
-        }
+        return ProcessStat.in(task).filter(ProcessStat::isSuspended).isPresent();
     }
 
     /** Returns the combined standard output and standard error of all runs. */

@@ -176,6 +176,7 @@ public final class HeapMonitor {
      * value is a multiple of 64 MB.
      */
     public static String settingWithCapacity(long bytes) {
-        return "REGISTRY_HEAP=" + (((bytes + RESERVE_BYTES) >> 26) + 1) * 64 + "m";
+        long megabytes = (bytes + RESERVE_BYTES) >> 20;
+        return "REGISTRY_HEAP=" + Math.ceilDiv(megabytes + 1, 64) * 64 + "m";
     }
 }

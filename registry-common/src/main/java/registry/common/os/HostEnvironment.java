@@ -16,7 +16,7 @@ import java.util.stream.Stream;
  * processes the original environment and open file limit.
  */
 public final class HostEnvironment {
-    /** The prefix of the variables that {@code for_java} in {@code launcher.sh} saves. */
+    /** The prefix of the variables that {@code for_java} in {@code launcher.sh} saves as "=VALUE", or "" if unset. */
     private static final String SAVED_VARIABLE_PREFIX = "_registry_saved_";
 
     private HostEnvironment() {}
@@ -37,11 +37,9 @@ public final class HostEnvironment {
             byte[] path = System.getProperty("registry.launcher", name).getBytes(UTF_8);
             String command = new String(path, ISO_8859_1)
                     + java.substring(mainClassOffset + main.getName().length());
-            String stat = Files.readString(Path.of("/proc/self/stat"), ISO_8859_1);
-            // This is the arg_start field; see proc(5).
-            String start = stat.substring(stat.lastIndexOf(')') + 2).split(" ")[45];
+            long start = ProcessStat.in(Path.of("/proc/self")).orElseThrow().commandLineAddress();
             try (var memory = new RandomAccessFile("/proc/self/mem", "rw")) {
-                memory.seek(Long.parseLong(start));
+                memory.seek(start);
                 String rest = "\0".repeat(java.length() - command.length());
                 memory.write((command + rest).getBytes(ISO_8859_1));
             }
@@ -65,7 +63,7 @@ public final class HostEnvironment {
                 if (value.isEmpty()) {
                     environment.remove(originalName);
                 } else {
-                    environment.put(originalName, value.substring(1));
+                    environment.put(originalName, value.substring("=".length()));
                 }
             }
         });

@@ -28,7 +28,7 @@ public final class OutputTail {
      * process that can write to the pipe has closed it. It is a platform thread, because a virtual thread would keep
      * its carrier while it reads a pipe.
      */
-    public Thread read(InputStream in) {
+    public Thread startReading(InputStream in) {
         return Thread.ofPlatform().name("command-output").daemon().start(() -> {
             byte[] buffer = new byte[4096];
             try (in) {
@@ -59,10 +59,14 @@ public final class OutputTail {
     /** Returns the retained bytes as UTF-8 text. Omits the first character if truncation has split it. */
     public synchronized String text() {
         int start = 0;
-        while (total > limit && start < Math.min(3, limit) && (last[start] & 0xC0) == 0x80) {
+        while (total > limit && start < Math.min(3, limit) && isContinuationByte(last[start])) {
             start++;
         }
         return new String(last, start, last.length - start, StandardCharsets.UTF_8);
+    }
+
+    private static boolean isContinuationByte(byte utf8) {
+        return (utf8 & 0xC0) == 0x80;
     }
 
     /** Returns {@link #text}, preceded by Consul's note if any bytes were discarded. */

@@ -51,7 +51,7 @@ public final class Subprocesses {
         SURVIVORS.requireNone(key, timeout);
         Process process = DiskIo.call(command.redirectErrorStream(true)::start);
         long startNanos = System.nanoTime();
-        Thread reader = output.read(process.getInputStream());
+        Thread reader = output.startReading(process.getInputStream());
         try {
             if (!process.waitFor(timeout)) {
                 kill(key, process, startNanos);
@@ -139,7 +139,7 @@ public final class Subprocesses {
         List<ProcessHandle> others = new ArrayList<>(process.descendants().toList());
         killGroup(process);
         ProcessHandle.allProcesses()
-                .filter(other -> ProcessStat.of(other)
+                .filter(other -> ProcessStat.of(other.pid())
                         .filter(stat -> stat.session() == process.pid())
                         .isPresent())
                 .forEach(others::add);

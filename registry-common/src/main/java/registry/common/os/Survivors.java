@@ -89,6 +89,8 @@ final class Survivors {
     private static boolean isRunning(ProcessHandle process) {
         // isAlive detects a reused PID, but is true for a zombie.
         return process.isAlive()
-                && ProcessStat.of(process).filter(stat -> !stat.isZombie()).isPresent();
+                && ProcessStat.of(process.pid())
+                        .filter(stat -> !stat.isZombie())
+                        .isPresent();
     }
 }

@@ -104,7 +104,7 @@ class SurvivorsTest {
     }
 
     private static void awaitMainThreadExit(ProcessHandle process) {
-        await().until(() -> ProcessStat.of(process).orElseThrow().state().equals("Z"));
+        await().until(() -> ProcessStat.of(process.pid()).orElseThrow().state().equals("Z"));
     }
 
     private void assertBlockedBy(long pid) {
