@@ -75,7 +75,7 @@ final class NodeStorage {
         DataDirectory locked = closer.register(DataDirectory.open(directory.path()));
         writePidFile(config.process().pidFile(), closer);
         tokens = new AgentTokens(directory.path(), config.acl().tokens());
-        keyring = Keyring.of(config.gossip().security(), directory.persistentFile("serf/local.keyring"));
+        keyring = Keyring.open(config.gossip().security(), directory.persistentFile("serf/local.keyring"));
         String configuredId = migration.nodeId(config.node().id()).orElse("");
         GossipMembership member = null;
         Database database;

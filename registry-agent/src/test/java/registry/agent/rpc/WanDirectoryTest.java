@@ -250,7 +250,7 @@ class WanDirectoryTest {
 
     private void enableEncryption() throws Exception {
         String key = "\"encrypt\": \"pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=\"";
-        keys = Keyring.of(config(key).gossip().security(), null);
+        keys = Keyring.open(config(key).gossip().security(), null);
     }
 
     /** No requests are sent during the replacements, so the directory is idle. */

@@ -27,15 +27,20 @@ import registry.common.util.LruMap;
  * </pre>
  */
 public final class DatagramCipher {
-    /** The number of bytes that encryption adds to a datagram. */
-    public static final int OVERHEAD = 36 + Aead.TAG_BYTES;
-
     private static final int MAGIC = 0x52475531;
-    private static final int HEADER_BYTES = 36;
+    private static final int SENDER_ID_BYTES = 16;
+    private static final int SENDER_ID_OFFSET = Integer.BYTES;
+    private static final int KEY_ID_OFFSET = SENDER_ID_OFFSET + SENDER_ID_BYTES;
+    private static final int SEQUENCE_OFFSET = KEY_ID_OFFSET + Long.BYTES;
+    private static final int HEADER_BYTES = SEQUENCE_OFFSET + Long.BYTES;
+
+    /** The number of bytes that encryption adds to a datagram. */
+    public static final int OVERHEAD = HEADER_BYTES + Aead.TAG_BYTES;
+
     private static final int MAX_CACHED_SENDERS = 4_096;
 
     private final Keyring keyring;
-    private final byte[] localSenderId = new byte[16];
+    private final byte[] localSenderId = new byte[SENDER_ID_BYTES];
     private final AtomicLong nextSequence = new AtomicLong();
     private final Map<SenderKey, SecretKey> keys = Collections.synchronizedMap(new LruMap<>(MAX_CACHED_SENDERS));
     private final Map<ByteBuffer, ReplayWindow> windows = Collections.synchronizedMap(new LruMap<>(MAX_CACHED_SENDERS));
@@ -72,16 +77,16 @@ public final class DatagramCipher {
         if (length < HEADER_BYTES || in.getInt(0) != MAGIC) {
             return Admission.of(keyring).admitsToGossip(false) ? Arrays.copyOf(datagram, length) : null;
         }
-        byte[] sender = Arrays.copyOfRange(datagram, 4, 20);
-        GossipKey key = keyring.find(in.getLong(20));
-        long sequence = in.getLong(28);
+        byte[] sender = Arrays.copyOfRange(datagram, SENDER_ID_OFFSET, KEY_ID_OFFSET);
+        GossipKey key = keyring.find(in.getLong(KEY_ID_OFFSET));
+        long sequence = in.getLong(SEQUENCE_OFFSET);
         if (key == null || Arrays.equals(sender, localSenderId)) {
             return null;
         }
         ByteBuffer senderId = ByteBuffer.wrap(sender);
         byte[] plain = new Aead(key(senderId, key))
                 .open(sequence, Arrays.copyOf(datagram, HEADER_BYTES), datagram, HEADER_BYTES, length - HEADER_BYTES);
-        return plain != null && window(senderId).accepts(sequence) ? plain : null;
+        return plain != null && window(senderId).tryAccept(sequence) ? plain : null;
     }
 
     @SuppressWarnings("ByteBufferBackingArray") // The sender wraps a whole array.

@@ -70,7 +70,7 @@ public final class Keyring {
      * @param file the keyring file, which contains a JSON list of keys; null to keep the keyring only in memory
      * @throws IOException if the file is invalid
      */
-    public static Keyring of(Config config, @Nullable Path file) throws IOException {
+    public static Keyring open(Config config, @Nullable Path file) throws IOException {
         Path keyringFile = config.keyringFile() ? file : null;
         List<GossipKey> keys = keyringFile != null && Files.exists(keyringFile) ? read(keyringFile) : List.of();
         boolean provisional = keyringFile != null && isProvisional(keyringFile, keys);

@@ -14,7 +14,7 @@ final class ReplayWindow {
 
     private long seen; // Bit n is set if sequence number (highest - n) has been accepted.
 
-    synchronized boolean accepts(long number) {
+    synchronized boolean tryAccept(long number) {
         if (number < 0) {
             return false;
         }

@@ -20,7 +20,7 @@ class KeyringTest {
     private Path directory;
 
     private Keyring open(String configured) throws IOException {
-        return Keyring.of(new Keyring.Config(configured, true, true, false, true, List.of()), file());
+        return Keyring.open(new Keyring.Config(configured, true, true, false, true, List.of()), file());
     }
 
     private Path file() {
@@ -36,9 +36,9 @@ class KeyringTest {
     @Test
     void startsUnencryptedWhenRequiredKeyIsMissing() throws IOException {
         var strict = new Keyring.Config("", true, true, true, true, List.of());
-        assertThat(Keyring.of(strict, file()).isEnabled()).isFalse();
+        assertThat(Keyring.open(strict, file()).isEnabled()).isFalse();
         open(ONE);
-        assertThat(Keyring.of(strict, file()).isEnabled())
+        assertThat(Keyring.open(strict, file()).isEnabled())
                 .as("the keyring file alone supplies the key")
                 .isTrue();
     }

@@ -65,7 +65,7 @@ class AdmissionTest {
                             verifyServerHostname ? "server.dc1.consul" : "",
                             false,
                             List.of())
-                    .admission(Keyring.of(keys, null));
+                    .admission(Keyring.open(keys, null));
         }
     }
 

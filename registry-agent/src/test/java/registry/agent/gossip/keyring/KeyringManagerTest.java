@@ -18,7 +18,7 @@ class KeyringManagerTest {
     @Test
     void retriesRequestWhenMemberDoesNotRespond() throws Exception {
         try (var manager = new KeyringManager(
-                Keyring.of(new Keyring.Config(KEY, true, true, false, true, List.of()), null), "a")) {
+                Keyring.open(new Keyring.Config(KEY, true, true, false, true, List.of()), null), "a")) {
             List<KeyringRequest> requests = new ArrayList<>();
             KeyringReport report = manager.run(KeyringOp.LIST, "", Set.of("b"), request -> {
                 requests.add(request);
