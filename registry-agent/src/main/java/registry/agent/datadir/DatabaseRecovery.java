@@ -200,7 +200,7 @@ public final class DatabaseRecovery {
                 servers.call(request);
                 return;
             } catch (ApiException e) {
-                if (warningLimiter.allows(e.text())) {
+                if (warningLimiter.tryAcquire(e.text())) {
                     log.warn("waiting for a leader before replacing the damaged database: error=\"{}\"", e.text());
                 }
                 Thread.sleep(RETRY_DELAY);

@@ -132,7 +132,7 @@ final class DnsQueryHandler {
 
     private ResponseBuilder catalogFailure(Record question, ApiException e) {
         boolean warns = !Thread.currentThread().isInterrupted()
-                && warningLimiter.allows(e.kind().name());
+                && warningLimiter.tryAcquire(e.kind().name());
         log.atLevel(warns ? Level.WARN : Level.DEBUG)
                 .log("failed to read catalog for DNS query: name={} error=\"{}\"", question.getName(), e.text());
         return ResponseBuilder.failure(Rcode.SERVFAIL);

@@ -190,7 +190,7 @@ public final class DnsServer implements AutoCloseable {
                         answer(question, blockingHandler);
                     }
                 });
-            } else if (dropWarnings.allows("")) {
+            } else if (dropWarnings.tryAcquire("")) {
                 log.warn(
                         "dropped DNS query because too many are waiting for a server or recursor: client={}",
                         question.client());

@@ -166,7 +166,7 @@ final class Recursors {
                     address,
                     Rcode.string(rcode));
         } catch (IOException | RuntimeException e) {
-            boolean warns = !cancellation.isDone() && warningLimiter.allows(address.toString());
+            boolean warns = !cancellation.isDone() && warningLimiter.tryAcquire(address.toString());
             log.atLevel(warns ? Level.WARN : Level.DEBUG)
                     .log("failed to query recursor: address={} error=\"{}\"", address, e.toString());
         }

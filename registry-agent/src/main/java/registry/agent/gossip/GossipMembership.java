@@ -424,7 +424,7 @@ public final class GossipMembership implements Membership {
                 notifier.wake();
             }
             case ProtocolAction.WrongDatacenter(MemberRecord member) -> {
-                if (warnings.allows(member.address())) {
+                if (warnings.tryAcquire(member.address())) {
                     log.warn(
                             "rejected member of another datacenter: node={} address={} datacenter={} local_datacenter={}",
                             member.name(),

@@ -134,7 +134,7 @@ final class Dispatcher {
 
     private void logUnknownToken(Route route, @Nullable InetAddress client) {
         long count = unknownTokens.incrementAndGet();
-        if (unknownTokenLog.allows("")) {
+        if (unknownTokenLog.tryAcquire("")) {
             log.warn(
                     "rejected request with an unknown ACL token: address={} path={} "
                             + "unknown_token_requests_since_start={}",

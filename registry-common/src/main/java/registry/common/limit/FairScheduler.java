@@ -109,7 +109,7 @@ public final class FairScheduler {
             wakeChecker();
         }
         Client client = clients.computeIfAbsent(key, _ -> new Client());
-        if (!client.paused && client.started.size() >= BATCH_SIZE && client.countRunnable() >= BATCH_SIZE) {
+        if (!client.paused && client.started.size() >= BATCH_SIZE && client.pruneAndCountRunnable() >= BATCH_SIZE) {
             client.pause();
             wakeChecker();
         }
@@ -155,7 +155,7 @@ public final class FairScheduler {
             if (client.paused && System.nanoTime() - client.pausedAtNanos > maxPauseNanos) {
                 client.started.clear();
             }
-            if (client.countRunnable() < carriers) {
+            if (client.pruneAndCountRunnable() < carriers) {
                 client.admitBatch(admitted);
             } else if (!client.paused) {
                 client.pause();
@@ -172,11 +172,7 @@ public final class FairScheduler {
         private boolean paused;
         private long pausedAtNanos;
 
-        /**
-         * Returns the number of started tasks that are still runnable. Tasks that have completed or are waiting are
-         * removed from {@code started}.
-         */
-        int countRunnable() {
+        int pruneAndCountRunnable() {
             started.removeIf(task -> !task.isRunnable());
             return started.size();
         }

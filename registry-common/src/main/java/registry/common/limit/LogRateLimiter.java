@@ -26,11 +26,11 @@ public final class LogRateLimiter {
     }
 
     /**
-     * Returns whether a message may be logged now.
+     * Returns whether a message may be logged now, and if so, starts its next interval.
      *
      * @param key a string that identifies the message
      */
-    public synchronized boolean allows(String key) {
+    public synchronized boolean tryAcquire(String key) {
         long now = System.nanoTime();
         lastLogged.values().removeIf(loggedAt -> now - loggedAt >= intervalNanos);
         return lastLogged.size() < MAX_KEYS && lastLogged.putIfAbsent(key.hashCode(), now) == null;

@@ -39,7 +39,7 @@ public final class RequestFailureLog {
             chain.add(each);
         }
         if (chain.stream().noneMatch(RequestFailureLog::isInterrupt)
-                && limiter.allows(route + chain.getLast().getClass().getName())) {
+                && limiter.tryAcquire(route + chain.getLast().getClass().getName())) {
             Throwable redacted = null;
             for (Throwable each : chain.reversed()) {
                 redacted = new RedactedException(each, redacted);

@@ -124,7 +124,7 @@ public final class ClientTls {
             if (last == null) {
                 throw e;
             }
-            if (warnings.allows(String.valueOf(e.getMessage()))) {
+            if (warnings.tryAcquire(String.valueOf(e.getMessage()))) {
                 // A static logger would make every command of the CLI initialize the logging.
                 LoggerFactory.getLogger(ClientTls.class)
                         .warn("failed to reload TLS files, keeping the previous ones: error=\"{}\"", e.getMessage());

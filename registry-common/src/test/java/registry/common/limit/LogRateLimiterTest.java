@@ -9,11 +9,11 @@ class LogRateLimiterTest {
     @Test
     void allowsEachKeyOncePerInterval() {
         var hourly = new LogRateLimiter(Duration.ofHours(1));
-        assertThat(hourly.allows("a")).isTrue();
-        assertThat(hourly.allows("b")).isTrue();
-        assertThat(hourly.allows("a")).isFalse();
+        assertThat(hourly.tryAcquire("a")).isTrue();
+        assertThat(hourly.tryAcquire("b")).isTrue();
+        assertThat(hourly.tryAcquire("a")).isFalse();
         var unlimited = new LogRateLimiter(Duration.ZERO);
-        assertThat(unlimited.allows("a")).isTrue();
-        assertThat(unlimited.allows("a")).isTrue();
+        assertThat(unlimited.tryAcquire("a")).isTrue();
+        assertThat(unlimited.tryAcquire("a")).isTrue();
     }
 }

@@ -246,7 +246,7 @@ public final class Reconciler implements AutoCloseable {
             }
             problems.add(DurableFiles.explain(e));
         } catch (RuntimeException e) {
-            if (changeLog.allows(e.toString())) {
+            if (changeLog.tryAcquire(e.toString())) {
                 log.error("reconciliation failed unexpectedly", e);
             }
             problems.add(e.toString());
@@ -267,7 +267,7 @@ public final class Reconciler implements AutoCloseable {
                 if (slot.isDownWithFailedConnection()
                         && slot.isManaged()
                         && desired.recordFailedConnection(service, slot.endpoint())) {
-                    if (changeLog.allows(service.key() + " " + slot.endpoint())) {
+                    if (changeLog.tryAcquire(service.key() + " " + slot.endpoint())) {
                         log.info(
                                 "forgot critical instance after a failed connection: service={} address={}",
                                 service.key(),
@@ -371,7 +371,7 @@ public final class Reconciler implements AutoCloseable {
             String error = change.apply(session);
             if (error == null) {
                 changeCount++;
-                if (changeLog.allows(change.description())) {
+                if (changeLog.tryAcquire(change.description())) {
                     log.info("{}", change.description());
                 }
                 continue;

@@ -222,7 +222,7 @@ final class Connections implements AutoCloseable {
         rejectionReasons.put(socket.getInetAddress(), String.valueOf(error.getMessage()));
         // Text after a colon may be controlled by the peer, so it is excluded from the rate limit key.
         String reason = String.valueOf(error.getMessage()).split(":", 2)[0];
-        if (warnings.allows(socket.getInetAddress() + " " + reason)) {
+        if (warnings.tryAcquire(socket.getInetAddress() + " " + reason)) {
             log.warn("{}: address={} error=\"{}\"", event, socket.getRemoteSocketAddress(), error.getMessage());
         }
     }

@@ -153,7 +153,7 @@ public final class Transport implements AutoCloseable {
     }
 
     private void evict(Socket socket) {
-        if (evictionWarnings.allows("")) {
+        if (evictionWarnings.tryAcquire("")) {
             log.warn(
                     "closed an RPC connection to make room for others; raise REGISTRY_HEAP or the open file limit: address={}",
                     socket.getRemoteSocketAddress());

@@ -378,7 +378,7 @@ final class ClusterDriver implements AutoCloseable {
     }
 
     private void logWait(Action.Wait wait) {
-        if (!logLimiter.allows(wait.reason())) {
+        if (!logLimiter.tryAcquire(wait.reason())) {
             return;
         }
         if (wait.needsOperator()) {
@@ -393,7 +393,7 @@ final class ClusterDriver implements AutoCloseable {
             if (current.phase() != Phase.EMPTY
                     && !other.clusterId().isEmpty()
                     && !other.clusterId().equals(current.clusterId())
-                    && logLimiter.allows(other.server().nodeId())) {
+                    && logLimiter.tryAcquire(other.server().nodeId())) {
                 log.error(
                         "ignoring server that belongs to another cluster: server={} address={} "
                                 + "cluster_id={} local_cluster_id={}",
@@ -411,7 +411,7 @@ final class ClusterDriver implements AutoCloseable {
             String acl = other.resources().acl();
             if (other.belongsToOrMayJoin(current.clusterId())
                     && !acl.equals(local)
-                    && logLimiter.allows(other.server().nodeId() + " " + acl)) {
+                    && logLimiter.tryAcquire(other.server().nodeId() + " " + acl)) {
                 log.warn(
                         "server has different ACL settings: server={} acl={} local_acl={}",
                         other.server().name(),

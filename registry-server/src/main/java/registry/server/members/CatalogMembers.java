@@ -263,7 +263,7 @@ public final class CatalogMembers {
     }
 
     private void warn(Peer member, String reason) {
-        if (warnings.allows(member.name())) {
+        if (warnings.tryAcquire(member.name())) {
             log.warn(
                     "member not registered in the catalog: node={} address={} reason=\"{}\"",
                     member.name(),

@@ -109,7 +109,7 @@ public record QueryFailover(
                 result = (ObjectNode) DecodingMemory.tree(
                         servers.apply(datacenter).call(remoteRequest).body());
             } catch (ApiException e) {
-                if (WARNINGS.allows(datacenter)) {
+                if (WARNINGS.tryAcquire(datacenter)) {
                     log.warn(
                             "failed to execute prepared query in another datacenter: datacenter={} error=\"{}\"",
                             datacenter,

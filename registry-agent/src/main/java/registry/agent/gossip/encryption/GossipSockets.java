@@ -120,7 +120,7 @@ public final class GossipSockets extends DefaultSocketFactory {
      * logged. The warnings are rate-limited for each combination of event and peer address.
      */
     void logRejection(String event, @Nullable InetAddress peer, IOException error) {
-        if (error instanceof HandshakeRejectedException && rejectionLogLimiter.allows(event + peer)) {
+        if (error instanceof HandshakeRejectedException && rejectionLogLimiter.tryAcquire(event + peer)) {
             String address = peer == null ? "unknown" : peer.getHostAddress();
             log.warn("{}: address={} reason=\"{}\"", event, address, error.getMessage());
         }

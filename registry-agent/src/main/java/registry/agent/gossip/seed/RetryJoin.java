@@ -244,7 +244,7 @@ public final class RetryJoin {
             try {
                 resolved.addAll(resolve(name));
             } catch (UnknownHostException e) {
-                if (warningLimiter.allows(name)) {
+                if (warningLimiter.tryAcquire(name)) {
                     log.warn("failed to resolve join address: name={}", name);
                 }
             }

@@ -44,7 +44,7 @@ final class TlsHandshakeMonitor implements Connection.Listener, SslHandshakeList
             // Do not log TCP health checks, which connect and disconnect without a handshake.
             return;
         }
-        if (logLimiter.allows("")) {
+        if (logLimiter.tryAcquire("")) {
             log.warn(
                     "HTTPS handshake failed: address={} reason=\"{}\"",
                     event.getEndPoint().getRemoteSocketAddress() instanceof InetSocketAddress peer
