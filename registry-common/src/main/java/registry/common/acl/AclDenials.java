@@ -29,32 +29,41 @@ public final class AclDenials {
 
     private AclDenials() {}
 
-    /**
-     * Records a missing permission. If the request was allowed anyway, the first occurrence is logged as a warning.
-     *
-     * @param prefix whether {@code permission.name()} is a prefix rather than an exact name
-     * @param denied whether the request was actually denied
-     */
-    static void record(String accessor, Permission permission, boolean prefix, boolean denied) {
-        String name = Strings.truncate(permission.name(), MAX_NAME_LENGTH);
-        var missing = new MissingPermission(
-                accessor,
-                new Permission(permission.resource(), permission.access(), name),
-                prefix || name.length() < permission.name().length());
-        boolean first;
-        synchronized (COUNTS) {
-            Occurrences before = COUNTS.get(missing);
-            first = before == null;
-            var seen = new Occurrences(before == null ? 1 : before.count() + 1, System.nanoTime());
-            COUNTS.put(missing, seen, Strings.heapBytes(accessor) + Strings.heapBytes(name));
-        }
-        if (first && !denied) {
+    /** Records the permission that a denied request lacked. Its name is a prefix if {@code prefix} is true. */
+    static void recordDenied(String accessor, Permission permission, boolean prefix) {
+        increment(truncated(accessor, permission, prefix));
+    }
+
+    /** Like {@link #recordDenied}, for a request that warn mode allowed. Logs the first occurrence. */
+    static void recordAndWarn(String accessor, Permission permission, boolean prefix) {
+        MissingPermission missing = truncated(accessor, permission, prefix);
+        if (increment(missing) == 1) {
             log.warn(
                     "request would be denied if acl.default_policy were \"deny\": accessor={} "
                             + "missing_permission={} suggested_rule={}",
                     accessor,
                     missing.permission(),
                     rule(missing));
+        }
+    }
+
+    private static MissingPermission truncated(String accessor, Permission permission, boolean prefix) {
+        String name = Strings.truncate(permission.name(), MAX_NAME_LENGTH);
+        return new MissingPermission(
+                accessor,
+                new Permission(permission.resource(), permission.access(), name),
+                prefix || name.length() < permission.name().length());
+    }
+
+    /** Returns the new count. */
+    private static long increment(MissingPermission missing) {
+        long bytes = Strings.heapBytes(missing.accessor())
+                + Strings.heapBytes(missing.permission().name());
+        synchronized (COUNTS) {
+            Occurrences before = COUNTS.get(missing);
+            long count = before == null ? 1 : before.count() + 1;
+            COUNTS.put(missing, new Occurrences(count, System.nanoTime()), bytes);
+            return count;
         }
     }
 

@@ -25,6 +25,7 @@ public record Authorizer(String accessor, CompiledPolicy rules, boolean isUnrest
         this(accessor, rules, false);
     }
 
+    /** See {@link CompiledPolicy#allows}. */
     public boolean allows(Permission permission) {
         return rules.allows(permission);
     }
@@ -48,7 +49,7 @@ public record Authorizer(String accessor, CompiledPolicy rules, boolean isUnrest
     public void require(Permission permission, String requestedName) {
         if (!allows(permission)) {
             boolean mayReadName = rules.grants(Permission.read(permission.resource(), permission.name()));
-            throw permissionDenied(permission, mayReadName ? permission.name() : requestedName, false);
+            throw recordDenial(permission, mayReadName ? permission.name() : requestedName, false);
         }
     }
 
@@ -81,12 +82,12 @@ public record Authorizer(String accessor, CompiledPolicy rules, boolean isUnrest
      */
     public void requirePrefix(Permission permission, String requestedName) {
         if (!rules.allowsPrefix(permission)) {
-            throw permissionDenied(permission, requestedName, true);
+            throw recordDenial(permission, requestedName, true);
         }
     }
 
-    private ApiException permissionDenied(Permission missing, String name, boolean prefix) {
-        AclDenials.record(accessor, missing, prefix, true);
+    private ApiException recordDenial(Permission missing, String name, boolean prefix) {
+        AclDenials.recordDenied(accessor, missing, prefix);
         String permission = new Permission(missing.resource(), missing.access(), name)
                 + (prefix ? " for the entire " + missing.resource() + "_prefix" : "");
         String text = accessor.equals(ANONYMOUS)

@@ -93,6 +93,7 @@ public final class CompiledPolicy {
         return resources.get(resource.ordinal());
     }
 
+    /** Returns whether a permission is allowed. {@linkplain #isWarnMode Warn mode} records a missing one. */
     public boolean allows(Permission permission) {
         return grants(permission) || allowWithWarning(permission, false);
     }
@@ -154,10 +155,10 @@ public final class CompiledPolicy {
      * after ACLs are enforced.
      */
     private boolean allowWithWarning(Permission permission, boolean prefix) {
-        if (warnModeAccessor.isEmpty() || permission.resource() == Resource.ACL) {
+        if (!isWarnMode() || permission.resource() == Resource.ACL) {
             return false;
         }
-        AclDenials.record(warnModeAccessor, permission, prefix, false);
+        AclDenials.recordAndWarn(warnModeAccessor, permission, prefix);
         return true;
     }
 
