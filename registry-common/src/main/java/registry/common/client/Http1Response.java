@@ -178,8 +178,9 @@ public final class Http1Response {
         return header("Transfer-Encoding").toLowerCase(Locale.ROOT).endsWith("chunked");
     }
 
+    /** Returns the length of a body that is not chunked. */
     private long length() throws IOException {
-        if (isChunked() || code() == 204 || code() == 304) {
+        if (code() == 204 || code() == 304) {
             return 0;
         }
         String length = header("Content-Length");
@@ -191,7 +192,8 @@ public final class Http1Response {
 
     /** Returns whether the connection can be reused after the body has been read. */
     boolean isKeepAlive() throws IOException {
-        return length() != UNTIL_CLOSED && !header("Connection").equalsIgnoreCase("close");
+        return (isChunked() || length() != UNTIL_CLOSED)
+                && !header("Connection").equalsIgnoreCase("close");
     }
 
     /** Reads a line, with one character for each byte. */

@@ -51,6 +51,7 @@ public final class RegistryClient implements AutoCloseable {
 
     private static final Duration TRANSFER_READ_TIMEOUT = Duration.ofMinutes(5);
     private static final Duration NO_TIMEOUT = Duration.ofMillis(Integer.MAX_VALUE);
+    private static final long UNLIMITED_NANOS = Long.MAX_VALUE / 2;
 
     private final AgentAddress agent;
     private final Map<String, String> headers;
@@ -231,7 +232,7 @@ public final class RegistryClient implements AutoCloseable {
      */
     private Response transfer(Request request, @Nullable OutputStream sink, Duration readTimeout) throws IOException {
         try {
-            return exchange(agent.connect(), request, sink, readTimeout, System.nanoTime() + Long.MAX_VALUE / 2);
+            return exchange(agent.connect(), request, sink, readTimeout, System.nanoTime() + UNLIMITED_NANOS);
         } catch (IOException e) {
             throw agent.explain(e);
         }
