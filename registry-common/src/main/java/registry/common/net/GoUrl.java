@@ -29,7 +29,8 @@ public record GoUrl(
         @Nullable String query) {
     /** The components of a URL. See RFC 3986, appendix B. */
     private static final Pattern PARTS =
-            Pattern.compile("(?s)(?:([a-zA-Z][a-zA-Z0-9+.-]*):)?(?://([^/?#]*))?([^?#]*)(?:\\?([^#]*))?(?:#.*)?");
+            Pattern.compile("(?s)(?:(?<scheme>[a-zA-Z][a-zA-Z0-9+.-]*):)?(?://(?<authority>[^/?#]*))?"
+                    + "(?<path>[^?#]*)(?:\\?(?<query>[^#]*))?(?:#.*)?");
 
     /**
      * The maximum length of the host and port. Valid host names have at most 253 characters. The limit also bounds the
@@ -37,7 +38,8 @@ public record GoUrl(
      */
     private static final int MAX_HOST_LENGTH = 300;
 
-    private static final Pattern HOST = Pattern.compile("(\\[[^]]*]|[^:\\[]*|[^\\[]*(?=:))(?::([0-9]*))?");
+    private static final Pattern HOST =
+            Pattern.compile("(?<host>\\[[^]]*]|[^:\\[]*|[^\\[]*(?=:))(?::(?<port>[0-9]*))?");
 
     /**
      * The pattern that matches the password in a URL, even if the password contains an unescaped slash. Digits that are
@@ -61,9 +63,9 @@ public record GoUrl(
         if (!parts.matches() || text.chars().anyMatch(c -> c < ' ' || c == 0x7f)) {
             throw parseError(text, "invalid control character in URL");
         }
-        String scheme = parts.group(1) == null ? "" : parts.group(1).toLowerCase(Locale.ROOT);
-        String authority = parts.group(2) == null ? "" : parts.group(2);
-        String path = parts.group(3);
+        String scheme = Objects.requireNonNullElse(parts.group("scheme"), "").toLowerCase(Locale.ROOT);
+        String authority = Objects.requireNonNullElse(parts.group("authority"), "");
+        String path = parts.group("path");
         if (scheme.isEmpty() && authority.isEmpty() && path.split("/", 2)[0].contains(":")) {
             throw parseError(text, "missing scheme, such as http://");
         }
@@ -82,7 +84,7 @@ public record GoUrl(
         if (user != null && BAD_ESCAPE.matcher(user).find()) {
             throw parseError(text, "invalid URL escape in user or password");
         }
-        return new GoUrl(scheme, user, host, escaped(path), parts.group(4));
+        return new GoUrl(scheme, user, host, escaped(path), parts.group("query"));
     }
 
     private static IllegalArgumentException parseError(String text, String reason) {
@@ -115,7 +117,7 @@ public record GoUrl(
      * result is an empty string, which refers to the local host.
      */
     public String host() {
-        String host = part(1);
+        String host = part("host");
         return host.startsWith("[")
                 ? host.substring(1, host.length() - 1).replace("%25", "%")
                 : host.chars().allMatch(c -> c < 0x80) ? host : IDN.toASCII(host);
@@ -123,13 +125,13 @@ public record GoUrl(
 
     /** Returns the authority for a {@code Host} header, in which an international name is encoded as Punycode. */
     public String hostHeader() {
-        String written = part(1);
+        String written = part("host");
         return written.startsWith("[") ? authority : host() + authority.substring(written.length());
     }
 
     /** Returns the explicit port, or else the default port of the scheme. */
     public int port() {
-        String port = part(2);
+        String port = part("port");
         if (port.isEmpty()) {
             return switch (scheme) {
                 case "https" -> 443;
@@ -140,7 +142,7 @@ public record GoUrl(
         return port.length() > 5 ? Integer.MAX_VALUE : Integer.parseInt(port);
     }
 
-    private String part(int group) {
+    private String part(String group) {
         Matcher matcher = HOST.matcher(authority);
         String part = matcher.matches() ? matcher.group(group) : null;
         return part == null ? "" : part;
@@ -197,7 +199,7 @@ public record GoUrl(
     public URI toUri() {
         String host = host();
         String uriHost = host.isEmpty() ? "localhost" : IpAddresses.bracketIfV6(host);
-        String port = part(2).isEmpty() ? "" : ":" + part(2);
+        String port = part("port").isEmpty() ? "" : ":" + part("port");
         try {
             return URI.create(scheme + "://" + uriHost + port + path);
         } catch (IllegalArgumentException e) {
