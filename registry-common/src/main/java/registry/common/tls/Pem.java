@@ -31,8 +31,8 @@ import registry.common.util.ByteArrays;
  * A key may be in PKCS#8, PKCS#1 (RSA) or SEC 1 (EC) format.
  */
 final class Pem {
-    private static final Pattern KEY =
-            Pattern.compile("-----BEGIN (|EC |RSA |ENCRYPTED )PRIVATE KEY-----(?s:(.+?))-----END \\1PRIVATE KEY-----");
+    private static final Pattern KEY = Pattern.compile(
+            "-----BEGIN (?<type>|EC |RSA |ENCRYPTED )PRIVATE KEY-----(?s:(?<body>.+?))-----END \\1PRIVATE KEY-----");
 
     private static final Pattern CERTIFICATE =
             Pattern.compile("-----BEGIN (|X509 )CERTIFICATE-----([^-]+)-----END \\1CERTIFICATE-----");
@@ -42,6 +42,7 @@ final class Pem {
 
     private static final int SEQUENCE = 0x30;
     private static final int OCTETS = 4;
+    private static final int VERSION_ELEMENT_BYTES = 3;
 
     private Pem() {}
 
@@ -102,19 +103,26 @@ final class Pem {
         if (!pem.find()) {
             throw new IOException(name + ": " + file + ": no PEM-encoded private key found");
         }
+        String body = pem.group("body");
         // The PKCS#1 and SEC 1 formats mark an encrypted key with a Proc-Type header.
-        boolean isEncrypted = pem.group(2).contains("4,ENCRYPTED");
+        if (body.contains("4,ENCRYPTED")) {
+            throw passwordProtected(name, file);
+        }
         try {
-            byte[] der = Base64.getMimeDecoder().decode(isEncrypted ? "" : pem.group(2));
-            return switch (isEncrypted ? "ENCRYPTED " : pem.group(1)) {
+            byte[] der = Base64.getMimeDecoder().decode(body);
+            return switch (pem.group("type")) {
                 case "RSA " -> decode("RSA", derElement(SEQUENCE, RSA_PKCS8_PREFIX, derElement(OCTETS, der)));
                 case "EC " -> ec(der);
-                case "" -> pkcs8(der);
-                default -> throw new IOException(name + ": " + file + ": password-protected keys are not supported");
+                case "ENCRYPTED " -> throw passwordProtected(name, file);
+                default -> pkcs8(der);
             };
         } catch (GeneralSecurityException | IllegalArgumentException | IndexOutOfBoundsException e) {
             throw new IOException(name + ": " + file + ": not a valid EC, RSA or Ed25519 private key", e);
         }
+    }
+
+    private static IOException passwordProtected(String name, Path file) {
+        return new IOException(name + ": " + file + ": password-protected keys are not supported");
     }
 
     private static PrivateKey pkcs8(byte[] der) throws GeneralSecurityException {
@@ -137,14 +145,16 @@ final class Pem {
      * because the JDK supports only one curve for each key length.
      */
     private static PrivateKey ec(byte[] der) throws GeneralSecurityException {
-        int offset = der[1] < 0 ? 7 : 6;
-        int length = der[offset];
+        // A length above 127 takes a second byte.
+        int sequenceHeaderBytes = der[1] < 0 ? 3 : 2;
+        int keyElement = sequenceHeaderBytes + VERSION_ELEMENT_BYTES;
+        int length = der[keyElement + 1];
         int bits = Math.min(521, length * 8);
         var curve = AlgorithmParameters.getInstance("EC");
         curve.init(new ECGenParameterSpec("secp" + bits + "r1"));
         return KeyFactory.getInstance("EC")
                 .generatePrivate(new ECPrivateKeySpec(
-                        new BigInteger(1, der, offset + 1, length), curve.getParameterSpec(ECParameterSpec.class)));
+                        new BigInteger(1, der, keyElement + 2, length), curve.getParameterSpec(ECParameterSpec.class)));
     }
 
     private static byte[] derElement(int tag, byte[]... parts) {
