@@ -22,7 +22,7 @@ import registry.api.duration.GoDuration;
  * takes a value only after {@code =}. The word {@code --} ends the flags.
  */
 public final class Flags {
-    private static final Pattern NUMBER = Pattern.compile("([+-]?)(0[xob]?|)([0-9a-f]+)");
+    private static final Pattern NUMBER = Pattern.compile("(?<sign>[+-]?)(?<base>0[xob]?|)(?<digits>[0-9a-f]+)");
 
     private final Map<String, Flag> known = new LinkedHashMap<>();
     private final Map<String, List<String>> given = new LinkedHashMap<>();
@@ -164,8 +164,7 @@ public final class Flags {
     }
 
     private void accept(String name, Flag flag, String value) {
-        Boolean on = flag.isBoolean() ? GoBool.parse(value) : Boolean.TRUE;
-        if (on == null) {
+        if (flag.isBoolean() && GoBool.parse(value) == null) {
             throw new UsageException("invalid boolean value \"%s\" for -%s: parse error".formatted(value, name));
         }
         if (flag.form().equals("<pretty|json>") && !value.matches("pretty|json")) {
@@ -175,7 +174,7 @@ public final class Flags {
         if (!flag.isRepeatable()) {
             values.clear();
         }
-        values.add(flag.isBoolean() ? on.toString() : value);
+        values.add(flag.isBoolean() ? String.valueOf(GoBool.parse(value)) : value);
         sequence.add(Map.entry(name, value));
     }
 
@@ -184,14 +183,14 @@ public final class Flags {
         Matcher parts = NUMBER.matcher(value.toLowerCase(Locale.ROOT));
         try {
             if (parts.matches()) {
-                int base = switch (parts.group(2)) {
+                int base = switch (parts.group("base")) {
                     case "0x" -> 16;
                     case "0", "0o" -> 8;
                     case "0b" -> 2;
                     default -> 10;
                 };
-                long magnitude = Long.parseUnsignedLong(parts.group(3), base);
-                return (parts.group(1).equals("-") ? "-" : "") + Long.toUnsignedString(magnitude);
+                long magnitude = Long.parseUnsignedLong(parts.group("digits"), base);
+                return (parts.group("sign").equals("-") ? "-" : "") + Long.toUnsignedString(magnitude);
             }
         } catch (NumberFormatException e) {
             // The invalid value is reported below.
