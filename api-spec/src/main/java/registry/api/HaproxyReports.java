@@ -78,8 +78,9 @@ public record HaproxyReports(List<Entry> decoded, List<String> skippedKeys) {
                 }
                 JsonStreamContext context = parser.getParsingContext();
                 JsonStreamContext container = token.isStructStart() ? context.getParent() : context;
-                if (container.inArray() || container.getNestingDepth() == 2) {
-                    bytes += container.getNestingDepth() == 2 ? BACKEND_BYTES : ITEM_BYTES;
+                boolean isInFieldOfReport = container.getNestingDepth() == 2;
+                if (container.inArray() || isInFieldOfReport) {
+                    bytes += isInFieldOfReport ? BACKEND_BYTES : ITEM_BYTES;
                     items++;
                 } else if (container.inObject() && NAMES.contains(container.getCurrentName())) {
                     maxNameLength = Math.max(maxNameLength, parser.getTextLength());

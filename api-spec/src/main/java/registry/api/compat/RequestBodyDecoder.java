@@ -228,7 +228,10 @@ public final class RequestBodyDecoder {
             return null; // Ignore timestamps in requests. Only servers and agents set them.
         }
         if (part.nullable()) {
-            Object read = value == null ? "" : value.as(part.type());
+            if (value == null) {
+                return null;
+            }
+            Object read = value.as(part.type());
             return EMPTY_VALUES.contains(read) || (read instanceof byte[] bytes && bytes.length == 0) ? null : read;
         }
         // Go clients encode an unset struct as an object in which every field has its zero value.

@@ -42,8 +42,8 @@ public final class WatchJsonDefaults {
     /**
      * Fills in the missing fields of each check definition in a list of service entries. The list is modified in place.
      */
-    public static JsonNode entries(JsonNode entries) {
-        entries.forEach(entry -> checks(entry.path("Checks")));
+    public static JsonNode fillInEntries(JsonNode entries) {
+        entries.forEach(entry -> fillInChecks(entry.path("Checks")));
         return entries;
     }
 
@@ -51,7 +51,7 @@ public final class WatchJsonDefaults {
      * Adds default values for the fields that are missing from each check's {@code Definition}. Modifies the list in
      * place and returns it.
      */
-    public static JsonNode checks(JsonNode checks) {
+    public static JsonNode fillInChecks(JsonNode checks) {
         for (JsonNode check : checks) {
             if (check.path("Definition") instanceof ObjectNode given) {
                 ((ObjectNode) check).set("Definition", DEFINITION.deepCopy().setAll(given));

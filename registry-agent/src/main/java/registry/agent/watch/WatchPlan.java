@@ -59,8 +59,8 @@ record WatchPlan(WatchType type, String target, UnaryOperator<JsonNode> transfor
         UnaryOperator<JsonNode> transform = switch (type) {
             case KEY -> body -> WatchJsonDefaults.pair(body.path(0));
             case KEYPREFIX -> WatchJsonDefaults::pairs;
-            case SERVICE -> WatchJsonDefaults::entries;
-            case CHECKS -> WatchJsonDefaults::checks;
+            case SERVICE -> WatchJsonDefaults::fillInEntries;
+            case CHECKS -> WatchJsonDefaults::fillInChecks;
             default -> body -> body;
         };
         return new WatchPlan(type, path + query.encoded(), transform);
