@@ -59,6 +59,11 @@ class CatalogSyncSimulationTest {
         run(0, 200, false);
         run(2202, 1, false);
         run(3763, 1, false);
+        run(1_000_221, 1, false);
+        run(2_006_624, 1, false);
+        run(2_017_051, 1, false);
+        run(3_017_981, 1, false);
+        run(3_087_873, 1, false);
         run(20_263_361, 1, false);
         run(20_265_105, 1, false);
         run(20_270_434, 1, false);
@@ -118,32 +123,23 @@ class CatalogSyncSimulationTest {
         /** The newest version of each entry that the agent has written to the catalog. */
         private final Map<String, Integer> written = new HashMap<>();
 
+        /** The newest version of each entry whose push was reported to a client as successful. */
+        private final Map<String, Integer> acknowledged = new HashMap<>();
+
         /** The version since which each local entry has existed with its current owner. */
         private final Map<String, Integer> existsSince = new HashMap<>();
 
         /**
-         * The checks whose last write to the catalog replaced a check of another service, with the ID of their current
-         * service.
-         */
-        private final Map<String, String> replacements = new HashMap<>();
-
-        /**
-         * The service in the last write of each check. It is kept after the check is removed, because the agent may not
-         * know that the removal succeeded.
+         * The name in the last write of each service, and the service in the last write of each check. It is kept after
+         * a removal, because the agent may not know that the removal succeeded.
          */
         private final Map<String, String> owners = new HashMap<>();
 
-        /** The checks that the request being served moves to another service. */
+        /** The entries to which the request being served gives another owner, or for which it repeats a lost move. */
         private final Set<String> moving = new HashSet<>();
 
-        /** The checks whose move lost its response, with the number of full syncs since then. */
+        /** The entries for which every write of a move has lost its response, with the number of full syncs since. */
         private final Map<String, Integer> lostMoves = new HashMap<>();
-
-        /** The service whose new name the request being served writes or repeats, or null. */
-        private String renaming;
-
-        /** The renamed services for which every write of the new name has lost its response. */
-        private final Set<String> lostRenames = new HashSet<>();
 
         /** The services that have had their own token. */
         private final Set<String> hadToken = new HashSet<>();
@@ -329,6 +325,7 @@ class CatalogSyncSimulationTest {
                     assertThat(written.getOrDefault(id, 0))
                             .as("version of %s after its push", id)
                             .isGreaterThanOrEqualTo(entryVersion);
+                    acknowledged.merge(id, entryVersion, Math::max);
                 }
             });
         }
@@ -341,24 +338,21 @@ class CatalogSyncSimulationTest {
                     versions.put(
                             "node", Integer.parseInt(registration.nodeMeta().get("version")));
                 }
-                recordReplacements(registration);
+                recordMoves(registration);
                 versions.forEach((id, sent) -> {
                     assertThat(sent).as("version of %s", id).isGreaterThanOrEqualTo(written.getOrDefault(id, 0));
                     written.put(id, sent);
                 });
             } else if (op instanceof CatalogOp.Deregister(CatalogDeregistration target)) {
                 String id = target.serviceId() + target.checkId();
-                if ((lostRenames.contains(id) && hadToken.contains(id))
-                        || (catalog.hasLostResponse && hadToken.contains(replacements.get(id)))) {
-                    // The agent may not know that the write succeeded. It then removes the entry
-                    // first, because the service's token may not replace the previous one.
-                    return;
-                }
-                if (lostMoves.containsKey(target.checkId())
-                        && replacements.containsKey(id)
-                        && rejections.containsKey(replacements.get(id))) {
-                    // The agent may not know that the check has moved. If the servers reject the
-                    // retry, it removes the check, which must not stay with its previous service.
+                assertThat(acknowledged.containsKey(id) && existsLocallySince(id, acknowledged.get(id)))
+                        .as("a deregistration removes the acknowledged %s", id)
+                        .isFalse();
+                String group = target.checkId().isEmpty() ? id : owners.get(id);
+                if (lostMoves.containsKey(id) && (hadToken.contains(group) || rejections.containsKey(group))) {
+                    // The agent may not know that the move succeeded. It then removes the previous owner's entry,
+                    // because the group's token may not replace it, or because the servers reject the group. The
+                    // same would happen if the requests had been lost, and no client has been told of a success.
                     return;
                 }
                 assertThat(written.containsKey(id) && existsLocallySince(id, written.get(id)))
@@ -367,27 +361,17 @@ class CatalogSyncSimulationTest {
             }
         }
 
-        private void recordReplacements(CatalogRegistration registration) {
-            NodeService service = registration.service();
-            replacements
-                    .keySet()
-                    .removeAll(versions(service, registration.checks()).keySet());
-            if (service != null && lostRenames.remove(service.id())) {
-                renaming = service.id();
+        private void recordMoves(CatalogRegistration registration) {
+            if (registration.service() != null) {
+                recordOwner(registration.service().id(), registration.service().service());
             }
-            for (NodeService old : catalog.services()) {
-                if (service != null
-                        && old.id().equals(service.id())
-                        && !old.service().equals(service.service())) {
-                    renaming = service.id();
-                }
-            }
-            for (HealthCheck check : registration.checks()) {
-                String oldOwner = owners.put(check.checkId(), check.serviceId());
-                if (oldOwner != null && !oldOwner.equals(check.serviceId())) {
-                    replacements.put(check.checkId(), check.serviceId());
-                    moving.add(check.checkId());
-                }
+            registration.checks().forEach(check -> recordOwner(check.checkId(), check.serviceId()));
+        }
+
+        private void recordOwner(String id, String owner) {
+            String oldOwner = owners.put(id, owner);
+            if (lostMoves.containsKey(id) || (oldOwner != null && !oldOwner.equals(owner))) {
+                moving.add(id);
             }
         }
 
@@ -396,10 +380,6 @@ class CatalogSyncSimulationTest {
                 lostMoves.compute(id, (_, _) -> isResponseLost ? 0 : null);
             }
             moving.clear();
-            if (renaming != null && isResponseLost) {
-                lostRenames.add(renaming);
-            }
-            renaming = null;
         }
 
         /**
