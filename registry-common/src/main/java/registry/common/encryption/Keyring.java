@@ -147,7 +147,11 @@ public final class Keyring {
         try {
             String[] keys = Json.read(Files.readAllBytes(file), String[].class);
             return Arrays.stream(keys).map(GossipKey::of).toList();
-        } catch (IOException | UncheckedIOException | IllegalArgumentException e) {
+        } catch (UncheckedIOException notAList) {
+            // The parser's message can quote a key.
+            throw new IOException(
+                    "keyring \"" + file + "\" is not readable: expected a JSON list of keys in double quotes");
+        } catch (IOException | IllegalArgumentException e) {
             throw new IOException("keyring \"" + file + "\" is not readable: " + DurableFiles.explain(e), e);
         }
     }

@@ -10,6 +10,8 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.common.os.DurableFiles;
 
 class KeyringTest {
@@ -91,6 +93,17 @@ class KeyringTest {
         Files.writeString(file(), "[\"nonsense\"]");
         assertThatThrownBy(() -> open(ONE)).hasMessageContaining(file().toString());
         assertThat(file()).hasContent("[\"nonsense\"]");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"%s", "[%s]", "\"%s\""})
+    void errorForMalformedFileDoesNotRevealKey(String format) throws IOException {
+        Files.createDirectories(file().getParent());
+        Files.writeString(file(), format.formatted(ONE));
+        assertThatThrownBy(() -> open(ONE))
+                .hasMessageNotContaining(ONE.substring(0, 8))
+                .hasMessage("keyring \"%s\" is not readable: expected a JSON list of keys in double quotes", file())
+                .hasNoCause();
     }
 
     @Test
