@@ -197,7 +197,7 @@ record AddressTemplate(String key, HostDefaults host) {
         String argument = argument(step, 1);
         Stream<HostAddress> all = addresses.stream();
         return switch (step.getFirst()) {
-            case "include" -> all.filter(selector(argument, argument(step, 2))).toList();
+            case "include" -> include(argument, argument(step, 2), addresses);
             case "exclude" ->
                 all.filter(selector(argument, argument(step, 2)).negate()).toList();
             case "sort" -> all.sorted(order(argument)).toList();
@@ -215,6 +215,15 @@ record AddressTemplate(String key, HostDefaults host) {
             }
             default -> throw unknown(step.getFirst());
         };
+    }
+
+    /** As in go-sockaddr, a list of networks or RFCs is in order of preference. */
+    private List<HostAddress> include(String name, String argument, List<HostAddress> addresses) {
+        boolean isOrdered = name.matches("(?i)network|rfcs?");
+        return (isOrdered ? Stream.of(argument.split("\\|", -1)) : Stream.of(argument))
+                .flatMap(value -> addresses.stream().filter(selector(name, value)))
+                .distinct()
+                .toList();
     }
 
     private Predicate<HostAddress> selector(String name, String argument) {
@@ -240,9 +249,17 @@ record AddressTemplate(String key, HostDefaults host) {
             case "type" ->
                 candidate ->
                         values.contains("ip") || values.contains(IpAddresses.isV4(text(candidate)) ? "ipv4" : "ipv6");
-            case "flag", "flags" -> values.stream().map(this::flag).reduce(candidate -> true, Predicate::and);
+            case "flag", "flags" -> flags(values);
             default -> throw unknown(name);
         };
+    }
+
+    /** As in go-sockaddr, any one flag selects an address, except that {@code up} adds nothing to {@code loopback}. */
+    private Predicate<HostAddress> flags(List<String> names) {
+        return names.stream()
+                .filter(name -> !name.equals("up") || !names.contains("loopback"))
+                .map(this::flag)
+                .reduce(_ -> false, Predicate::or);
     }
 
     private Predicate<HostAddress> flag(String name) {
@@ -250,7 +267,10 @@ record AddressTemplate(String key, HostDefaults host) {
             case "up" -> HostAddress::isUp;
             case "down" -> candidate -> !candidate.isUp();
             case "forwardable", "global unicast" -> AddressTemplate::isForwardable;
-            case "loopback" -> candidate -> candidate.address().isLoopbackAddress();
+            // The interface can also have a virtual IP address that several hosts share.
+            case "loopback" ->
+                candidate -> candidate.interfaceName().equals("lo")
+                        || candidate.address().isLoopbackAddress();
             case "link-local unicast" -> candidate -> candidate.address().isLinkLocalAddress();
             default -> throw unknown(name);
         };

@@ -42,6 +42,8 @@ class AddressTemplateTest {
                 "{{ GetInterfaceIPs \"eth0\" }} = 10.1.2.3 fd00::5",
                 "{{ GetAllInterfaces | include \"network\" \"192.168.0.0/16\" | attr \"address\" }} = 192.168.7.3",
                 "{{ GetPrivateInterfaces | include \"network\" \"10.0.0.0/8|192.168.0.0/16\" | join \"address\" \" \" }} = 10.1.2.3 192.168.7.3",
+                "{{ GetPrivateInterfaces | include \"network\" \"192.168.0.0/16|10.0.0.0/8\" | attr \"address\" }} = 192.168.7.3",
+                "{{ GetPrivateInterfaces | include \"rfc\" \"4193|1918\" | attr \"address\" }} = fd00::5",
                 "{{ GetPrivateInterfaces | exclude \"type\" \"ipv6\" | exclude \"name\" \"docker.*\" | join \"address\" \" \" }} = 10.1.2.3 192.168.7.3",
                 "{{ GetAllInterfaces | include \"name\" \"^eth\" | include \"flags\" \"forwardable|up\" | attr \"address\" }} = 192.168.7.3",
                 "{{ GetAllInterfaces | include \"flags\" \"loopback\" | join \"address\" \" \" }} = 127.0.0.1 ::1",
@@ -53,6 +55,27 @@ class AddressTemplateTest {
             })
     void expandsTemplatesFromDocumentationAndCloudImages(String template, String expected) throws ConfigException {
         assertThat(AddressTemplate.expand("k", template, HOST)).isEqualTo(expected);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "exclude, loopback, 169.254.1.1 10.1.2.3",
+        "exclude, loopback|link-local unicast, 10.1.2.3",
+        "include, loopback|up, 127.0.0.1 10.9.9.9",
+        "include, forwardable|up, 127.0.0.1 10.9.9.9 169.254.1.1 10.1.2.3",
+        "include, forwardable, 10.9.9.9 10.1.2.3"
+    })
+    void combinesFlagsAsConsulDoesOnHostWithVirtualIp(String function, String flags, String expected) {
+        var host = new HostDefaults(
+                "here",
+                List.of(
+                        Sources.address("lo", "127.0.0.1/8"),
+                        Sources.address("lo", "10.9.9.9/32"),
+                        Sources.address("dummy0", "169.254.1.1/32"),
+                        Sources.address("eth0", "10.1.2.3/20")));
+        String template = "{{ GetAllInterfaces | %s `flags` `%s` | join `address` ` ` }}".formatted(function, flags);
+
+        assertThat(AddressTemplate.expand("k", template, host)).isEqualTo(expected);
     }
 
     @ParameterizedTest
