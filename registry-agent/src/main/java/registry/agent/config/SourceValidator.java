@@ -148,7 +148,7 @@ final class SourceValidator {
             case Scalar scalar -> scalar(path, scalar == Scalar.TEXTS ? raw : unwrapped(raw), scalar);
             case Section section -> section(path, object(path, unwrapped(raw)), section);
             case Sections sections -> sections(path, raw, sections.of());
-            case SectionMap map -> sectionMap(path, object(path, raw), map.of());
+            case SectionMap map -> sectionMap(path, object(path, unwrapped(raw)), map.of());
         };
     }
 

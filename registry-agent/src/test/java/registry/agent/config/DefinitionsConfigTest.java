@@ -90,6 +90,15 @@ class DefinitionsConfigTest {
     }
 
     @Test
+    void acceptsTaggedAddressesInSingleElementLists() throws ConfigException {
+        sources.file("s.json", """
+                {"service": [{"name": "web", "tagged_addresses": [{"wan": [{"address": "1.2.3.4", "port": 81}]}]}]}
+                """);
+        ServiceDefinition service = sources.config().definitions().services().getFirst();
+        assertThat(service.taggedAddresses()).containsEntry("wan", new ServiceAddress("1.2.3.4", 81));
+    }
+
+    @Test
     void parsesAllCheckFields() throws ConfigException {
         sources.file("c.json", """
                 {"check": {"id": "i", "name": "n", "notes": "o", "service_id": "s", "token": "t", "status": "passing",
