@@ -10,10 +10,11 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import registry.api.HaproxyReport;
 import registry.api.HaproxyReport.Backend;
@@ -112,11 +113,6 @@ public final class StatusBoard {
         List<Backend> backends = new ArrayList<>();
         for (View view : pass.services()) {
             ServiceConfig service = view.service();
-            ServiceConfig last = service;
-            while (last.failover().standby() != null
-                    && !hasServerUp(pass.slots(last.failover().standby()))) {
-                last = Objects.requireNonNull(byKey.get(last.failover().standby()));
-            }
             List<Slot> slots = pass.slots(service.key());
             boolean awaitsReload = pass.worker() != null && slots.isEmpty();
             var comparison = ServerComparison.of(view, slots);
@@ -125,7 +121,7 @@ public final class StatusBoard {
                     comparison,
                     awaitsReload ? List.of() : routes(config, service),
                     awaitsReload,
-                    last.failover().backup(),
+                    usableBackup(service, byKey, pass),
                     errorRates));
         }
         HaproxyReport previous = latest;
@@ -174,6 +170,22 @@ public final class StatusBoard {
             }
         }
         return routes;
+    }
+
+    /** Returns the first backup in a service's chain that has a server up, or null if there is none. */
+    private static @Nullable String usableBackup(
+            ServiceConfig service, Map<String, ServiceConfig> byKey, PassResult pass) {
+        // During an edit, old and new settings can form a cycle or refer to a removed service.
+        Set<String> visited = new HashSet<>();
+        ServiceConfig link = service;
+        while (link != null && visited.add(link.key())) {
+            String standby = link.failover().standby();
+            if (standby != null && hasServerUp(pass.slots(standby))) {
+                return link.failover().backup();
+            }
+            link = byKey.get(standby);
+        }
+        return null;
     }
 
     private static boolean hasServerUp(List<Slot> slots) {

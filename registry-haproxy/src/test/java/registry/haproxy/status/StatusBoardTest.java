@@ -24,6 +24,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -104,6 +105,25 @@ class StatusBoardTest {
 
         assertThat(web().path("failedPercent").asInt()).isEqualTo(percent);
         assertThat(web().path("failingSince").textValue()).isEqualTo(percent > 0 ? "1970-01-01T00:00:04.000Z" : null);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"dc2, ''", "shop, backup: web"})
+    @Timeout(value = 30, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void reportsHeldServiceWhoseBackupAnEditHasRemovedOrReversed(String oldBackup, String newShop) {
+        Path file = directory.resolve("in.yaml");
+        var before = ConfigReader.parse(file, "services: {web: {backup: %s}, shop: {}}".formatted(oldBackup));
+        var after = ConfigReader.parse(file, "services: {web: {tags: v2}, shop: {%s}}".formatted(newShop));
+        var views = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM)
+                .views(List.of(before.services().getFirst(), after.services().getLast()));
+        var renderer = new ConfigRenderer(after, HaproxyVersion.MIN_SUPPORTED);
+        var pass = new PassResult(
+                renderer, null, views, null, false, new PassResult.Reloads(0, false), 0, null, List.of());
+        var board = new StatusBoard(directory);
+
+        board.update(pass, false, errorRates);
+
+        assertThat(board.latest().services()).hasSize(2).allMatch(backend -> backend.backup() == null);
     }
 
     @Test
