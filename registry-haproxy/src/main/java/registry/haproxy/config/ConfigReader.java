@@ -85,7 +85,7 @@ public final class ConfigReader {
         document.throwIfInvalid();
         var root = (ObjectNode) completed;
         var reader = new ConfigReader(document);
-        reader.deriveDefaults(root);
+        reader.deriveDefaults(root, original);
         document.throwIfInvalid();
         root.put("file", file.getFileName().toString());
         try {
@@ -103,8 +103,10 @@ public final class ConfigReader {
      * Prepares the validated document for conversion to {@code ControllerConfig}. Fills in the defaults that depend on
      * other keys, reads the template, converts the frontends and services from mappings to lists, and adds the
      * generated standby services.
+     *
+     * @param original the document as the user wrote it
      */
-    private void deriveDefaults(ObjectNode root) {
+    private void deriveDefaults(ObjectNode root, JsonNode original) {
         var haproxy = (ObjectNode) root.get("haproxy");
         haproxy.putIfAbsent("state_file", TextNode.valueOf(root.get("data_dir").textValue() + "/server-state"));
         if (haproxy.has("template")) {
@@ -149,7 +151,21 @@ public final class ConfigReader {
         Set<String> keys = new HashSet<>();
         root.get("services").forEach(service -> keys.add(service.get("key").textValue()));
         ArrayNode services = MAPPER.createArrayNode();
-        root.get("services").forEach(service -> services.addAll(withStandby((ObjectNode) service, keys)));
+        Map<String, String> sections =
+                ConfigTemplate.settings(haproxy.at("/template/text").asText());
+        for (JsonNode service : root.get("services")) {
+            ArrayNode expanded = withStandby((ObjectNode) service, keys);
+            String key = service.get("key").textValue();
+            String section = sections.get(key);
+            // A service with a section in the template needs no "mode", but its standby has no such section.
+            if (expanded.get(1) instanceof ObjectNode standby
+                    && section != null
+                    && !BackendSection.of(section).isHttp()
+                    && !original.path("services").path(key).has("mode")) {
+                standby.put("mode", "tcp");
+            }
+            services.addAll(expanded);
+        }
         root.set("services", services);
         root.set("publish", toRules(root.get("publish")));
     }
@@ -182,8 +198,10 @@ public final class ConfigReader {
         String key = service.get("key").textValue();
         String standby = key + (PublishRule.isPublished(key) ? ":" : "-") + backup;
         if (backup != null && !keys.contains(backup)) {
-            expanded.add(service.deepCopy().put("key", standby).put("datacenter", backup));
-            ((ObjectNode) expanded.get(1)).remove(List.of("backup", "bind", "tls", "route", "frontend"));
+            ObjectNode copy = service.deepCopy().put("key", standby).put("datacenter", backup);
+            copy.remove(List.of("backup", "bind", "tls", "route", "frontend"));
+            copy.withObject("/check").putIfAbsent("host", TextNode.valueOf(key));
+            expanded.add(copy);
         }
         service.put("standby", expanded.size() == 1 ? backup : standby);
         return expanded;

@@ -121,6 +121,41 @@ class ConfigRendererTest {
         assertThat(Rendering.validate(config, text)).as(text).isNull();
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    mode http | mode tcp  | ''         | tcp
+                    ''        | ''        | ''         | tcp
+                    mode http | ''        | ''         | http
+                    mode tcp  | mode http | ''         | http
+                    @defaults | ''        | mode: http | http
+                    """)
+    void givesBackupDatacenterTheModeOfTemplateSection(String defaults, String section, String setting, String mode)
+            throws IOException {
+        Files.writeString(
+                directory.resolve("t"),
+                "defaults\n  %s\nlisten mail\n  bind :10090\n  %s\n  @servers mail\n".formatted(defaults, section));
+        ControllerConfig config = ConfigReader.parse(
+                directory.resolve("in.yaml"),
+                "haproxy: {config: haproxy.cfg, template: t}\nservices: {mail: {backup: dc2, %s}}".formatted(setting));
+
+        String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
+
+        assertThat(text)
+                .contains("\nfrontend mail-dc2:standby\n    mode " + mode, "\nbackend mail-dc2\n    mode " + mode);
+        assertThat(Rendering.validate(config, text)).as(text).isNull();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"path: /ready, web", "host: web.example.org, web.example.org"})
+    void checksBackupDatacenterWithSameHostHeader(String check, String host) {
+        ControllerConfig config = config("  web: {bind: ':80', backup: dc2, check: {%s}}".formatted(check));
+
+        assertThat(Rendering.render(new ConfigRenderer(config), 1, Map.of()).lines())
+                .filteredOn(line -> line.contains("http-check send"))
+                .hasSize(2)
+                .allMatch(line -> line.endsWith(" hdr Host " + host));
+    }
+
     @Test
     void versionDependsOnlyOnStructure() {
         var renderer = new ConfigRenderer(config("  web: {bind: ':80'}\n"));
