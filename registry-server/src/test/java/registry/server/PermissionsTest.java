@@ -691,6 +691,22 @@ class PermissionsTest {
     }
 
     @Test
+    void checkStaysVisibleWhenCapitalizationOfItsServiceChanges() {
+        try (var test = new TestServer(directory, AclConfig.OFF, PermissionsTest::resolve)) {
+            String instance = "'Node':'n','Address':'x','Service':{'ID':'i','Service':'%s'}";
+            test.as(ALL).register(json("{" + instance + ",'Check':{'CheckID':'c','ServiceID':'i'}}", "Web"));
+            test.as(ALL).register(json("{" + instance + "}", "web"));
+
+            String node = rule("node", "n", "read");
+            TestServer reader = test.as(node + "\n" + rule("service", "web", "read"));
+            assertThat(reader.list("GET /v1/health/node/", "n", "CheckID")).containsExactly("c");
+            assertThat(reader.text("GET /v1/health/service/", "web", "passing")).isEqualTo("[]");
+            assertThat(test.as(node).list("GET /v1/health/node/", "n", "CheckID"))
+                    .isEmpty();
+        }
+    }
+
+    @Test
     void keyListPolicyRequiresListPermissionForPrefixQueries() {
         var config = new AclConfig(true, DefaultPolicy.DENY, "", false, true);
         try (var test = new TestServer(directory, config, PermissionsTest::resolve)) {

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import registry.api.HealthChange;
+import registry.api.HealthCheck;
 import registry.api.Node;
 import registry.common.acl.Authorizer;
 import registry.common.acl.Permission;
@@ -31,10 +32,7 @@ public final class CatalogFeature implements Feature {
                         (caller, node) -> canRead(caller, node.node(), ""),
                         MemoryAccounting.untilFull()),
                 new TableSpec<>(CatalogTable.INSTANCES, CatalogFeature::visibleInstances, MemoryAccounting.untilFull()),
-                TableSpec.filtered(
-                        CatalogTable.CHECKS,
-                        (caller, check) -> canRead(caller, check.node(), check.serviceName()),
-                        MemoryAccounting.untilFull()),
+                new TableSpec<>(CatalogTable.CHECKS, CatalogFeature::visibleChecks, MemoryAccounting.untilFull()),
                 TableSpec.filtered(
                         HealthHistoryTable.CHANGES,
                         // Whether there is a leader is public, as in /v1/status/leader.
@@ -101,6 +99,19 @@ public final class CatalogFeature implements Feature {
             Node node = state.get(CatalogTable.NODES, instance.node());
             return node != null
                     && canRead(caller, node.node(), instance.service().service());
+        };
+    }
+
+    private static Predicate<HealthCheck> visibleChecks(Authorizer caller, State state, ServerRequest request) {
+        return check -> {
+            if (canRead(caller, check.node(), check.serviceName())) {
+                return true;
+            }
+            // A check keeps the old name if only the capitalization of its service changes. Hiding
+            // that check would make a critical instance pass.
+            Instance instance = CatalogTable.instance(state, check.node(), check.serviceId());
+            return instance != null
+                    && canRead(caller, check.node(), instance.service().service());
         };
     }
 
