@@ -279,6 +279,8 @@ public final class Server implements ServerClient, AutoCloseable {
     }
 
     private ApiResponse authorizeAndWrite(ServerRequest request) throws InterruptedException {
+        // Any other server may lack the policy or the row that would make the write valid, for example after a restart.
+        boolean isStateCurrent = consensus.isReadyLeader();
         State state = store.current();
         boolean mayUseLog = false;
         ApiResponse response;
@@ -288,15 +290,28 @@ public final class Server implements ServerClient, AutoCloseable {
             mayUseLog = allowsAnonymous || !caller.accessor().equals(Authorizer.ANONYMOUS);
             response = handleWrite(state, caller, request);
         } catch (ApiException e) {
+            if (!isStateCurrent && mayDependOnState(e)) {
+                throw ApiException.noLeader();
+            }
             if (e.kind().isRejection() && !request.route().has(RouteFlag.RENEWAL)) {
                 retryFence.confirm(e, mayUseLog);
             }
             throw e;
         }
         if (response.status() == CONFLICT) {
+            if (!isStateCurrent) {
+                throw ApiException.noLeader();
+            }
             retryFence.confirm(ApiException.rejected("the transaction was rolled back"), mayUseLog);
         }
         return response;
+    }
+
+    private static boolean mayDependOnState(ApiException error) {
+        return switch (error.kind()) {
+            case FORBIDDEN, NOT_FOUND, REFUSED, NAME_RESERVED -> true;
+            default -> false;
+        };
     }
 
     private ApiResponse handleWrite(State state, Authorizer caller, ServerRequest request) throws InterruptedException {

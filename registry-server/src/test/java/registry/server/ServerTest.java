@@ -1,18 +1,26 @@
 package registry.server;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletionException;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.ApiException;
+import registry.common.acl.DefaultPolicy;
 import registry.rpc.ApiResponse;
 import registry.rpc.Consistency;
 import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
+import registry.server.acl.AclTables;
 import registry.server.catalog.CatalogEndpoint;
+import registry.server.config.AclConfig;
 import registry.server.kv.KvEndpoint;
 
 class ServerTest {
@@ -52,6 +60,33 @@ class ServerTest {
                         .with(Consistency.STALE)));
         assertThat(stale.found()).isTrue();
         assertThat(stale.queryMeta().leader()).isFalse();
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            PUT /v1/kv/       | a                                    | 1                                              | Permission denied
+            Txn.Apply         | ''                                   | {"Ops": [{"KV": {"Verb": "set", "Key": "a"}}]} | Permission denied
+            DELETE /v1/query/ | 00000000-0000-0000-0000-000000000001 | ''                                             | non-existent
+            """)
+    void onlyLeaderRejectsWriteBecauseOfItsState(String route, String name, String body, String rejection) {
+        try (var acls = new TestServer(Path.of("unused"), AclConfig.enabledWith(DefaultPolicy.DENY))) {
+            await().until(() -> AclTables.isInitialized(acls.state(), ""));
+            ServerRequest request = ServerRequest.of(TestRoutes.named(route), Credential.NONE, name)
+                    .withBody(body.getBytes(UTF_8));
+            assertThat(responseOrError(acls, request)).contains(rejection);
+
+            acls.consensus.depose();
+
+            assertThat(responseOrError(acls, request)).isEqualTo("No cluster leader");
+        }
+    }
+
+    private static String responseOrError(TestServer target, ServerRequest write) {
+        try {
+            return TestServer.write(target.server, write);
+        } catch (ApiException e) {
+            return e.text();
+        }
     }
 
     @Test
