@@ -144,10 +144,16 @@ final class Dispatcher {
         }
     }
 
-    /** Resolves the token and checks permissions before a large body is read. */
+    /**
+     * Resolves the token and checks permissions before a large body is read. A request that may go to another
+     * datacenter can have a token that only that datacenter knows.
+     */
     void authorizeEarly(Routed routed) {
-        if (routed.request().aclCache() != null && !routed.route().is(RouteFlag.ANONYMOUS)) {
-            tokens.load(routed.request().token());
+        ApiRequest request = routed.request();
+        Route route = routed.route();
+        boolean mayBeRemote = isForRemoteDatacenter(request) || route.is(RouteFlag.BODY_DATACENTER);
+        if (request.aclCache() != null && !route.is(RouteFlag.ANONYMOUS) && !mayBeRemote) {
+            tokens.load(request.token());
         }
         authorize(routed);
     }

@@ -151,6 +151,22 @@ class RequestTokenTest {
     }
 
     @Test
+    void largeWriteToAnotherDatacenterMayUseTokenThatIsUnknownHere() throws IOException {
+        byte[] body = Json.write(Map.of("Datacenter", "dc2", "Node", "x".repeat(8 << 10)));
+
+        for (String path : List.of("/v1/kv/a?dc=dc2&token=remote", "/v1/catalog/register?token=remote")) {
+            assertThat(api.send("PUT", path, body).status()).as(path).isEqualTo(200);
+        }
+        assertThat(writes)
+                .filteredOn(write -> write.token().equals("remote"))
+                .extracting(ServerRequest::datacenter)
+                .containsExactly("dc2", "dc2");
+        for (String path : List.of("/v1/kv/a?dc=dc1&token=remote", "/v1/agent/service/register?dc=dc2&token=remote")) {
+            assertThat(api.send("PUT", path, body).status()).as(path).isEqualTo(403);
+        }
+    }
+
+    @Test
     void quietMonitorKeepsItsTokenUntilItIsDeleted() throws IOException {
         try (Wire wire = api.wire()) {
             wire.get("/v1/agent/monitor?token=valid");
