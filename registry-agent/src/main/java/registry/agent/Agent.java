@@ -47,6 +47,7 @@ import registry.agent.watch.WatchRunner;
 import registry.api.ApiException;
 import registry.api.Member;
 import registry.api.Node;
+import registry.common.acl.Authorizer;
 import registry.common.identity.MembershipView;
 import registry.common.os.AsyncLogStream;
 import registry.common.os.DurableFiles;
@@ -174,7 +175,7 @@ public final class Agent implements AgentControl, AutoCloseable {
                     storage.node,
                     storage.localStore,
                     new NodeClient(servers, storage.tokens, config.node().name()),
-                    this::serviceToken,
+                    source -> serviceToken(source, acls),
                     acls::allows,
                     this::announceRejections,
                     this::announceNodeIndex,
@@ -325,11 +326,16 @@ public final class Agent implements AgentControl, AutoCloseable {
         return storage.tokens.secret(AgentTokenType.DNS).orElse("");
     }
 
-    private String serviceToken(LocalState.Source source) {
-        AgentTokenType type = source == LocalState.Source.FILE
-                ? AgentTokenType.CONFIG_FILE_SERVICE_REGISTRATION
-                : AgentTokenType.DEFAULT;
-        return storage.tokens.secret(type).orElse("");
+    private String serviceToken(LocalState.Source source, AclCache acls) {
+        if (source == LocalState.Source.FILE) {
+            return storage.tokens
+                    .secret(AgentTokenType.CONFIG_FILE_SERVICE_REGISTRATION)
+                    .orElse("");
+        }
+        // The anonymous token has authorized the registration. The agent's token may lack that permission.
+        return storage.tokens
+                .secret(AgentTokenType.DEFAULT)
+                .orElse(acls.isEnabled() ? Authorizer.ANONYMOUS_SECRET : "");
     }
 
     private @Nullable SnapshotScheduler createSnapshotScheduler() {

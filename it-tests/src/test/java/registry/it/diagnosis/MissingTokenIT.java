@@ -6,11 +6,15 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import registry.common.acl.Authorizer;
 import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
 
-/** Tests that {@code registry status} and {@code registry why} report a missing token until its advice is followed. */
+/**
+ * Tests agents and services that lack a token. {@code registry status} and {@code registry why} must report a denial
+ * until their advice is followed.
+ */
 final class MissingTokenIT {
     private static final String ROOT = "root";
     private static final String PASSING = "/v1/health/service/web?passing";
@@ -55,6 +59,19 @@ final class MissingTokenIT {
             client.put("/v1/agent/service/maintenance/Blue?enable=false", "");
             await().until(() -> server.getJson(PASSING).size() == 1);
             await().until(() -> client.cli("why", "web", "-token=" + ROOT).exit() == 0);
+        }
+    }
+
+    @Test
+    void serviceWithoutTokenReachesCatalogIfAnonymousTokenMayWriteIt() throws Exception {
+        try (AgentProcess agent =
+                AgentProcess.agent().denyByDefault("initial_management", ROOT).start()) {
+            agent.put("/v1/acl/token/" + Authorizer.ANONYMOUS, "{\"ServiceIdentities\": [{\"ServiceName\": \"web\"}]}");
+
+            await().until(() -> agent.sendAs("", "PUT", "/v1/agent/service/register", "{\"Name\": \"web\"}")
+                    .isOk());
+
+            await().until(() -> agent.getJson(PASSING).size() == 1);
         }
     }
 

@@ -14,6 +14,9 @@ public record Authorizer(String accessor, CompiledPolicy rules, boolean isUnrest
     /** The accessor ID of the anonymous token, which is used for requests without a token. */
     public static final String ANONYMOUS = "00000000-0000-0000-0000-000000000002";
 
+    /** The secret ID of the anonymous token. */
+    public static final String ANONYMOUS_SECRET = "anonymous";
+
     /** The accessor ID that is reported for any unrecognized token while the default policy is {@code warn}. */
     public static final String UNKNOWN_ACCESSOR = "unknown token";
 

@@ -132,7 +132,7 @@ public final class AclTables {
     }
 
     static AclToken newAnonymous(String created) {
-        return newToken(Authorizer.ANONYMOUS, "anonymous", "Anonymous Token", AclGrants.NONE, created);
+        return newToken(Authorizer.ANONYMOUS, Authorizer.ANONYMOUS_SECRET, "Anonymous Token", AclGrants.NONE, created);
     }
 
     static AclToken newToken(String accessorId, String secretId, String description, AclGrants grants, String created) {

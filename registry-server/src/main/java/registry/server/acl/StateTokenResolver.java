@@ -162,7 +162,7 @@ public final class StateTokenResolver implements TokenResolver {
     }
 
     private AclToken token(State state, String secret) {
-        if (secret.isEmpty()) {
+        if (secret.isEmpty() || secret.equals(Authorizer.ANONYMOUS_SECRET)) {
             return AclTables.anonymous(state);
         }
         AclToken token = authenticate(state, secret, clock.now());

@@ -33,6 +33,13 @@ final class StateTokenResolverTest {
         assertThat(tokens.resolve(State.empty(), "announced").accessor()).isEqualTo(Authorizer.ANONYMOUS);
     }
 
+    @Test
+    void anonymousSecretIsValidBeforeLeaderHasStoredItsToken() {
+        var tokens = new StateTokenResolver("dc1", DefaultPolicy.ALLOW, _ -> List.of(), clock);
+
+        assertThat(tokens.resolve(State.empty(), "anonymous").accessor()).isEqualTo(Authorizer.ANONYMOUS);
+    }
+
     /**
      * The default policy determines whether an agent without a configured token may register services. This matches
      * Consul, where such an agent has the permissions of the anonymous token.
