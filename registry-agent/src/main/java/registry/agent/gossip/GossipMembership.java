@@ -448,7 +448,9 @@ public final class GossipMembership implements Membership {
     }
 
     private void receive(GossipMessage message) {
-        if (message.event() != null) {
+        // A starting agent cannot apply an event's filters. They need its services, which it loads
+        // only after this thread has checked its name.
+        if (message.event() != null && localRecord().state() != State.STARTING) {
             events.add(message.event());
         }
         if (message.keyringResponse() != null) {

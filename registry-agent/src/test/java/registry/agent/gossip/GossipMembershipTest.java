@@ -41,6 +41,7 @@ import registry.agent.gossip.member.MemberRecord;
 import registry.agent.gossip.protocol.Datagram;
 import registry.agent.gossip.protocol.Datagram.Kind;
 import registry.agent.gossip.protocol.GossipMessage;
+import registry.agent.gossip.protocol.ProtocolEvent;
 import registry.agent.gossip.transport.GossipConfig;
 import registry.api.ApiException;
 import registry.api.Member;
@@ -220,6 +221,31 @@ class GossipMembershipTest {
                     .returns("deploy", UserEvent::name)
                     .returns(2L, UserEvent::lTime));
         }
+    }
+
+    /** A restarting agent receives the events for its previous process, which still counts as alive. */
+    @Test
+    void ignoresEventsUntilAgentHasStarted() throws Exception {
+        try (var n1 = start(node("n1", freePort()));
+                var n2 = TestNode.prepare(node("n2", freePort()))) {
+            List<String> filtered = new CopyOnWriteArrayList<>();
+            n2.events().setFilter(event -> filtered.add(event.id()));
+
+            n2.protocol().accept(eventFrom(n1.localRecord(), "early"));
+            n2.open();
+            n2.announce();
+            n2.protocol().accept(eventFrom(n1.localRecord(), "late"));
+
+            await().until(() -> !n2.events().all().isEmpty() && filtered.contains("late"));
+            assertThat(filtered).containsExactly("late");
+            assertThat(n2.events().all()).extracting(UserEvent::id).containsExactly("late");
+        }
+    }
+
+    private static ProtocolEvent eventFrom(MemberRecord sender, String id) {
+        var event = new UserEvent(id, "deploy", null, "", "", "", 1, 0);
+        return new ProtocolEvent.Message(
+                sender.process(), GossipMessage.event(event).withOriginator(sender, 1));
     }
 
     @Test
