@@ -93,8 +93,9 @@ ensure_temp_dir() {
 }
 
 # Select the command: the agent, another subcommand of registry, or any other program.
+_registry_program=
 case ${1-} in
-    consul | registry) shift ;;
+    consul | registry) _registry_program=$1 && shift ;;
 esac
 case ${1-} in
     -v | -version | --version) exec registry "$@" ;;
@@ -112,11 +113,16 @@ if should_drop_privileges; then
     fix_ownership
     # Run this script again as the unprivileged user. The variable prevents a loop if CONSUL_UID is 0.
     export CONSUL_DISABLE_PERM_MGMT=1
-    exec_unprivileged sh "$0" "$@"
+    exec_unprivileged sh "$0" ${_registry_program:+"$_registry_program"} "$@"
 fi
 shift
 
 _registry_uses_data_dir=yes
+# As in Consul's image, "consul agent" names its own directories. Our flag would override data_dir in its files.
+if [ -n "$_registry_program" ]; then
+    _registry_uses_data_dir=
+    _registry_config_dir=
+fi
 for _registry_argument; do
     case $_registry_argument in
         -dev | --dev | -dev=true | --dev=true | -data-dir* | --data-dir*) _registry_uses_data_dir= ;;

@@ -129,7 +129,9 @@ class EntrypointTest {
                 .isEqualTo("<registry><agent><DATA><CONFIG><-server><-bootstrap-expect=1>");
         assertThat(commandLine("agent", "-data-dir=/other")).isEqualTo("<registry><agent><CONFIG><-data-dir=/other>");
         assertThat(commandLine("-server")).isEqualTo("<registry><agent><DATA><CONFIG><-server>");
-        assertThat(commandLine("consul", "agent", "-server")).isEqualTo("<registry><agent><DATA><CONFIG><-server>");
+        assertThat(commandLine("consul", "agent", "-config-file=/etc/server.hcl"))
+                .as("a flag would override the file's data_dir")
+                .isEqualTo("<registry><agent><-config-file=/etc/server.hcl>");
         assertThat(commandLine()).isEqualTo("<registry><agent><DATA><CONFIG>");
         assertThat(commandLine("--version")).isEqualTo("<registry><--version>");
         assertThat(commandLine("kv", "get", "a b")).isEqualTo("<registry><kv><get><a b>");
@@ -220,6 +222,8 @@ class EntrypointTest {
     void dropsRootForAgentAndSubcommandsOnly() throws IOException {
         requireRoot();
         assertThat(run("agent").err()).startsWith("user=100:1000 ambient=0000000000000000");
+        assertThat(run("consul", "agent").err()).startsWith("user=100:1000 ");
+        assertThat(commandLine("consul", "agent")).isEqualTo("<registry><agent>");
         assertThat(run("kv", "get", "a").err()).startsWith("user=100:1000 ");
         assertThat(run("id", "-u").out()).isEqualTo("0\n");
 
