@@ -451,6 +451,17 @@ class MainTest {
                 .hasSize(FieldLimits.MAX_NAME_LENGTH);
     }
 
+    @Test
+    void lockReadsConsistentlyDespiteStaleFlag() {
+        line.on("PUT /v1/session/create?stale=", 200, "{\"ID\":\"s\"}");
+
+        line.run("lock", "-stale", "job", "true");
+
+        assertThat(line.requests())
+                .filteredOn(request -> request.startsWith("GET"))
+                .containsOnly("GET /v1/kv/job/.lock?consistent=");
+    }
+
     // Usage errors.
 
     /**

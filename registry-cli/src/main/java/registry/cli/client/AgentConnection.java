@@ -295,7 +295,9 @@ public final class AgentConnection implements AutoCloseable {
     }
 
     private Response exchange(String errorPrefix, String method, String path, UrlQuery urlQuery, Exchange exchange) {
-        urlQuery.addIfNotEmpty("dc", flags.get("datacenter")).addIf(flags.isOn("stale"), "stale", "");
+        // The agent rejects a request that is both stale and consistent.
+        boolean isStale = flags.isOn("stale") && !urlQuery.has("consistent");
+        urlQuery.addIfNotEmpty("dc", flags.get("datacenter")).addIf(isStale, "stale", "");
         String target = path + urlQuery.encoded();
         RegistryClient agent = client();
         try {

@@ -27,6 +27,10 @@ public final class UrlQuery {
         return condition ? add(name, value) : this;
     }
 
+    public boolean has(String name) {
+        return values.containsKey(name);
+    }
+
     /** Returns the query with its leading question mark, or an empty string if there are no parameters. */
     public String encoded() {
         var text = new StringBuilder();
