@@ -273,8 +273,8 @@ public final class KvCommands {
     }
 
     /**
-     * Imports the entries in two passes. The first pass checks that the whole input can be decoded, and the second
-     * writes the entries.
+     * Imports the entries in two passes. The first pass checks that the whole input is valid, and the second writes the
+     * entries.
      */
     private static void importEntries(Flags flags, Terminal terminal, AgentConnection agent, Source source)
             throws IOException {
@@ -284,7 +284,10 @@ public final class KvCommands {
                 Progress.startIfOutputRedirected(terminal, () -> "Imported " + imported + " of " + total + " keys")) {
             String prefix = withTrailingSlash(key(flags.get("prefix")));
             try (InputStream in = source.open()) {
-                KvImportReader.read(in, prefix, _ -> total.incrementAndGet());
+                KvImportReader.read(in, prefix, entry -> {
+                    requireNormalized(entry.key());
+                    total.incrementAndGet();
+                });
             }
             try (InputStream in = source.open()) {
                 KvImportReader.read(in, prefix, entry -> {

@@ -40,6 +40,7 @@ class KvImportTest {
                     [VALID,null]                           | entry 2 on line 1 is missing
                     [VALID,{"b":"bmV3"}]                   | entry 2 on line 1: key is missing
                     [VALID,{"key":"/"}]                    | key is "/"
+                    [VALID,{"key":"b//c"}]                 | The normalized key is "b/c"
                     [VALID,{"key":5}]                      | key is 5
                     [VALID,{"key":"b","value":{"port":1}}] | (key "b"): value is a JSON object
                     [VALID,{"key":"b","value":8080}]       | (key "b"): value is a JSON number
