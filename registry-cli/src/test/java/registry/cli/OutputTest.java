@@ -219,6 +219,17 @@ class OutputTest {
                 .hasSize(1);
     }
 
+    @Test
+    void snapshotDecodeEscapesControlCharactersWithoutLosingThem() throws IOException {
+        Path snapshot = directory.resolve("backup.snap");
+        try (var archive = Files.newOutputStream(snapshot)) {
+            var info = new ArchiveInfo("a\u009bb\u200dc", 7, 1, SnapshotArchive.VERSION, "dc1", "n1", "cluster");
+            SnapshotArchive.write(info, State.empty(), Fsm.TABLES, archive);
+        }
+
+        assertThat(line.run("snapshot", "decode", snapshot.toString()).out()).contains("a\\u009bb\\u200dc");
+    }
+
     @ParameterizedTest
     @CsvSource({
         "kv export, 1",

@@ -226,7 +226,7 @@ public final class SnapshotCommands {
 
     public static void decode(Flags flags, Terminal terminal, AgentConnection agent) {
         Path file = inputFileOrCopy(flags);
-        Consumer<JsonNode> lines = line -> terminal.println(line.toString());
+        Consumer<JsonNode> lines = line -> terminal.out().print(Terminal.escaped(line.toString()) + "\n");
         try {
             if (ConsulState.isAt(file)) {
                 ConsulState.open(file).decode(lines);
