@@ -232,8 +232,10 @@ public final class ReplicatedAclTable {
             if (!nameConflicts && !idConflicts && !hasSkippedLink) {
                 return true;
             }
-            skippedIds.add(id);
-            if (row instanceof StoredToken && !id.equals(Authorizer.ANONYMOUS)) {
+            // Nothing links to a token, and the anonymous token has the same ID as the built-in read-only policy.
+            if (!(row instanceof StoredToken)) {
+                skippedIds.add(id);
+            } else if (!id.equals(Authorizer.ANONYMOUS)) {
                 remoteKeys.remove(key);
             }
             conflicts.add(title

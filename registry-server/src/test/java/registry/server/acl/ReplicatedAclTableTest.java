@@ -97,6 +97,21 @@ final class ReplicatedAclTableTest {
         assertThat(AclTables.anonymous(secondary).grants()).isEqualTo(grants);
     }
 
+    /** The anonymous token and the built-in read-only policy have the same ID. */
+    @Test
+    void conflictOfAnonymousTokenDoesNotAffectTokensWithReadOnlyPolicy() {
+        var readOnly = new AclOp.PutPolicy(AclTables.READ_ONLY, true);
+        primary = after(after(primary, new AclOp.Initialize("first", null)), readOnly);
+        secondary = after(after(secondary, new AclOp.Initialize("second", null)), readOnly);
+        var grants = AclGrants.NONE.withPolicies(List.of(new AclGrants.Link(AclTables.READ_ONLY.id(), "")));
+        primary = after(primary, new AclOp.CreateToken(AclTables.newToken("t1", "t1", "", grants, ""), 0));
+        AclToken modified = AclTables.newToken(Authorizer.ANONYMOUS, "", "", grants, "");
+        secondary = after(secondary, new AclOp.UpdateToken(modified));
+
+        assertThat(replicate()).singleElement().asString().contains(Authorizer.ANONYMOUS);
+        assertThat(permissions(secondary, "t1")).isEqualTo(permissions(primary, "t1"));
+    }
+
     @Test
     void recognizesARebuiltPrimary() {
         primary = after(primary, new AclOp.Initialize("first", null));
