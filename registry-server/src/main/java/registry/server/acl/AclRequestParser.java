@@ -155,8 +155,19 @@ public final class AclRequestParser {
             if (lifetime != null) {
                 requireBounds(lifetime);
             }
+            requireSeparateIds(state, requested.token());
             return create(normalizeLinks(state, requested.token()), lifetime);
         };
+    }
+
+    /** Prevents one token's secret from being another token's AccessorID, which is public. */
+    private static void requireSeparateIds(State state, AclToken token) {
+        if (!token.accessorId().isEmpty() && AclTables.isSecretInUse(state, token.accessorId())) {
+            throw ApiException.rejected("Invalid Token: AccessorID is already in use");
+        }
+        if (AclTables.token(state, Keys.fold(token.secretId())) != null) {
+            throw ApiException.rejected("Invalid Token: SecretID is already in use");
+        }
     }
 
     Supplier<AclOp<?>> updateToken(State state, ServerRequest request) {

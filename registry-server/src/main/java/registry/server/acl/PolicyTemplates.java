@@ -174,7 +174,8 @@ public final class PolicyTemplates {
         }
         if (!NAME.matcher(name).matches()) {
             throw ApiException.rejected(
-                    "%s \"%s\" has an invalid name. Only alphanumeric characters, '-' and '_' are allowed", kind, name);
+                    "%s \"%s\" has an invalid name. Only lowercase alphanumeric characters, '-' and '_' are allowed",
+                    kind, name);
         }
     }
 

@@ -119,6 +119,9 @@ class AclLifecycleTest {
                     PUT token                | {'ExpirationTTL':'24h1s'}                    | more than 24h0m0s
                     PUT token                | {'AccessorID':'$token'}                      | AccessorID is already in use
                     PUT token                | {'SecretID':'$secret'}                       | SecretID is already in use
+                    PUT token                | {'AccessorID':'$secret'}                     | AccessorID is already in use
+                    PUT token                | {'SecretID':'$token'}                        | SecretID is already in use
+                    PUT token                | {'ServiceIdentities':[{'ServiceName':'Web'}]} | Only lowercase
                     PUT token                | {'Policies':[{'Name':'none'}]}               | No such ACL policy with name "none"
                     PUT token                | {'Roles':[{'ID':'$unknown'}]}                | No such ACL role with ID "11111111-
                     PUT token                | {'AccessorID':'short'}                       | Failed acl token lookup
