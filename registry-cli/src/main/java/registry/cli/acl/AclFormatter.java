@@ -1,5 +1,6 @@
 package registry.cli.acl;
 
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HexFormat;
@@ -66,9 +67,9 @@ final class AclFormatter {
         return text.toString();
     }
 
-    /** Converts an RFC 3339 time in UTC to Go's default time format, without fractional seconds. */
+    /** Converts an RFC 3339 time to Go's default time format, in UTC and without fractional seconds. */
     private static String time(String text) {
-        return text.replaceFirst("T([0-9:]+).*", " $1 +0000 UTC");
+        return text.isEmpty() ? "" : Instant.parse(text).toString().replaceFirst("T([0-9:]+).*", " $1 +0000 UTC");
     }
 
     private static void addMeta(List<String> lines, int width, AclObject<?> object, boolean meta) {

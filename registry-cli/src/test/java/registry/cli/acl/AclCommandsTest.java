@@ -32,6 +32,13 @@ class AclCommandsTest {
     }
 
     @Test
+    void printsExpirationTimeInUtc() {
+        line.on("GET /v1/acl/token/self", 200, "{\"ExpirationTime\":\"2026-11-23T01:00:00+02:00\"}");
+
+        assertThat(line.run("acl", "token", "read", "-self").out()).contains("2026-11-22 23:00:00 +0000 UTC");
+    }
+
+    @Test
     void createsTokenFromFlagsAndPrintsConsulFormat() {
         line.on("PUT /v1/acl/token", 200, TOKEN);
 
