@@ -2774,7 +2774,10 @@ paths:
       operationId: aclPolicyByName
       tags: [acl]
       summary: Read a policy by name
-      description: 'Required ACL: `acl:read`.'
+      description: |
+        Returns 403 with `ACL not found` if the policy does not exist.
+
+        Required ACL: `acl:read`.
       responses:
         '200':
           description: Success.
@@ -2783,7 +2786,6 @@ paths:
               schema: {$ref: '#/components/schemas/AclPolicy'}
         '401': {$ref: '#/components/responses/AclDisabled'}
         '403': {$ref: '#/components/responses/AclForbidden'}
-        '404': {$ref: '#/components/responses/NotFound'}
         '500': {$ref: '#/components/responses/ServerError'}
   /v1/acl/roles:
     get:
