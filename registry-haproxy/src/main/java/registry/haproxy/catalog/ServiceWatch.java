@@ -286,8 +286,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         List<Permission> permissions = new ArrayList<>();
         for (DesiredServer known : desired.lastKnownInstances(service.key())) {
             if (!listed.contains(known.endpoint())) {
-                String node = known.name().replaceFirst("/.*", "");
-                permissions.add(new Permission("node", node, "read"));
+                permissions.add(new Permission("node", known.node(), "read"));
             }
         }
         if (permissions.isEmpty()) {

@@ -41,6 +41,7 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 class ServiceWatchTest {
     private final List<AutoCloseable> opened = new ArrayList<>();
     private final Queue<String> queries = new ConcurrentLinkedQueue<>();
+    private final Queue<String> requestBodies = new ConcurrentLinkedQueue<>();
     private ServiceConfig service = service("tags: [a]");
 
     @TempDir
@@ -105,6 +106,7 @@ class ServiceWatchTest {
     private URI agent(Function<String, Reply> replies) throws IOException {
         var server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.createContext("/", exchange -> {
+            requestBodies.add(new String(exchange.getRequestBody().readAllBytes(), UTF_8));
             Reply reply = replies.apply(exchange.getRequestURI().toString());
             byte[] body = reply.body().getBytes(StandardCharsets.UTF_8);
             exchange.getResponseHeaders().set("X-Consul-Index", "" + reply.index());
@@ -369,6 +371,20 @@ class ServiceWatchTest {
             assertThat(desired.view(service).error()).contains("may have lost data");
         }
         assertThat(desired.view(service).instances()).hasSize(1);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"n, 1", "aws/i1, 1", "köln, 1", "n, 100"})
+    void checksPermissionForExactNodeOfMissingInstance(String part, int repetitions) throws Exception {
+        String node = part.repeat(repetitions);
+        var health = new AtomicReference<>(new Reply(200, 5, instance("").replace("\"n\"", '"' + node + '"')));
+        ServiceWatch watch = newWatch(agent(uri -> uri.contains("/authorize") ? decision(true) : health.get()));
+        watch.queryOnce();
+
+        health.set(new Reply(200, 6, "[]"));
+        watch.queryOnce();
+
+        assertThat(requestBodies).anyMatch(body -> body.contains('"' + node + '"'));
     }
 
     @Test
