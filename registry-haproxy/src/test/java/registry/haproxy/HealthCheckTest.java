@@ -181,6 +181,22 @@ final class HealthCheckTest extends ControllerFixture {
         }
     }
 
+    /** The server that leads to the backup service would fail a check that is meant for the instances. */
+    @ParameterizedTest
+    @ValueSource(strings = {"port 1", "check-ssl verify none"})
+    void backupServesWhenDefaultServerEnablesCheck(String options) throws Exception {
+        try (var failed = new BackendServer("failed");
+                var spare = new BackendServer("spare")) {
+            registry.put("web", "w1", "127.0.0.1", failed.port());
+            registry.put("spare", "s1", "127.0.0.1", spare.port());
+            String backend = "backend: [default-server check inter 20ms %s]".formatted(options);
+            start(service("backup: spare, " + backend) + "\nspare: {}");
+            awaitServer(failed.port(), Slot::hasFailedCheck);
+
+            assertOnlyServedBy("spare");
+        }
+    }
+
     /**
      * HAProxy logs a warning when it loads a server as down. With {@code zero-warning}, that warning would prevent it
      * from starting.

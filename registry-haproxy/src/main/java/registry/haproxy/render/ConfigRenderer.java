@@ -306,7 +306,7 @@ public final class ConfigRenderer {
         }
         for (String key : standbys) {
             out.section("frontend " + key + ":standby");
-            out.add(ConfigLines.mode(service(key).mode()));
+            out.add(ConfigLines.mode(section(service(key)).isHttp() ? Mode.HTTP : Mode.TCP));
             out.add(global.internalBind(key) + " accept-proxy");
             // The frontend that accepted the client's connection enforces the real timeout.
             out.add("timeout client 24d");
@@ -352,7 +352,8 @@ public final class ConfigRenderer {
         // The user's own servers can follow.
         switchAutomaticSni(out, service, true);
         if (service.failover().standby() != null) {
-            out.add("server %s %s backup id %d"
+            // A check that default-server enables is meant for the instances, and could take this server down.
+            out.add("server %s %s no-check backup id %d"
                     .formatted(
                             service.failover().backup(),
                             global.internalAddress(service.failover().standby()),

@@ -146,6 +146,28 @@ class ConfigRendererTest {
     }
 
     @ParameterizedTest
+    @CsvSource({"tcp", "http"})
+    void reachesBackupServiceInTheModeOfItsTemplateSection(String mode) throws IOException {
+        Files.writeString(directory.resolve("t"), """
+                defaults
+                  mode %s
+                listen mail
+                  bind :10090
+                  @servers mail
+                backend spare
+                  @servers spare
+                """.formatted(mode));
+        ControllerConfig config = ConfigReader.parse(
+                directory.resolve("in.yaml"),
+                "haproxy: {config: haproxy.cfg, template: t}\nservices: {mail: {backup: spare}, spare: {}}");
+
+        String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
+
+        assertThat(Rendering.validate(config, text)).as(text).isNull();
+        assertThat(text).contains("\nfrontend spare:standby\n    mode " + mode);
+    }
+
+    @ParameterizedTest
     @CsvSource({"path: /ready, web", "host: web.example.org, web.example.org"})
     void checksBackupDatacenterWithSameHostHeader(String check, String host) {
         ControllerConfig config = config("  web: {bind: ':80', backup: dc2, check: {%s}}".formatted(check));
