@@ -41,7 +41,7 @@ public final class KeyringManager implements AutoCloseable {
     private final Map<String, Round> pendingRounds = new ConcurrentHashMap<>();
     private final Loop writer = new Loop("gossip-keyring", Clock.SYSTEM, _ -> Loop.UNTIL_WOKEN);
 
-    private record Round(Map<String, KeyringResponse> responses, CountDownLatch missing) {}
+    private record Round(Set<String> others, Map<String, KeyringResponse> responses, CountDownLatch missing) {}
 
     public KeyringManager(Keyring keyring, String node) {
         this.keyring = keyring;
@@ -58,7 +58,7 @@ public final class KeyringManager implements AutoCloseable {
      * @param broadcaster the function that sends a request to those members
      */
     public KeyringReport run(KeyringOp op, String key, Set<String> others, Consumer<KeyringRequest> broadcaster) {
-        var round = new Round(new ConcurrentHashMap<>(), new CountDownLatch(others.size() + 1));
+        var round = new Round(others, new ConcurrentHashMap<>(), new CountDownLatch(others.size() + 1));
         try {
             int attempts = keyring.isStrict() ? MAX_ATTEMPTS : 1;
             long attemptTimeoutMillis = keyring.isStrict() ? OPERATION_TIMEOUT_MILLIS / MAX_ATTEMPTS : 0;
@@ -78,10 +78,10 @@ public final class KeyringManager implements AutoCloseable {
         } finally {
             pendingRounds.values().removeIf(round::equals);
         }
-        return report(round, others);
+        return report(round);
     }
 
-    private KeyringReport report(Round round, Set<String> others) {
+    private KeyringReport report(Round round) {
         SortedMap<String, Integer> keys = new TreeMap<>();
         SortedMap<String, Integer> primary = new TreeMap<>();
         SortedMap<String, String> errors = new TreeMap<>();
@@ -92,7 +92,7 @@ public final class KeyringManager implements AutoCloseable {
                 errors.put(response.node(), response.error());
             }
         }
-        for (String other : others) {
+        for (String other : round.others()) {
             if (!round.responses().containsKey(other)) {
                 errors.put(other, keyring.isStrict() ? "no response" : unavailableReason());
             }
@@ -100,7 +100,7 @@ public final class KeyringManager implements AutoCloseable {
         if (!keyring.isStrict()) {
             errors.put(node, unavailableReason());
         }
-        return new KeyringReport(others.size() + 1, keys, primary, errors);
+        return new KeyringReport(round.others().size() + 1, keys, primary, errors);
     }
 
     /** Applies a request to the local keyring asynchronously, and returns a future that completes with the response. */
@@ -142,10 +142,12 @@ public final class KeyringManager implements AutoCloseable {
                 : "Keyring is empty (encryption not enabled)";
     }
 
-    /** Records a response from any member, including this node. Ignores responses to operations that have finished. */
+    /** Records a response from this node or another member, unless no running operation expects it. */
     public void onResponse(KeyringResponse response) {
         Round round = pendingRounds.get(response.round());
-        if (round != null && round.responses().put(response.node(), response) == null) {
+        if (round != null
+                && (response.node().equals(node) || round.others().contains(response.node()))
+                && round.responses().put(response.node(), response) == null) {
             round.missing().countDown();
         }
     }

@@ -2,6 +2,7 @@ package registry.agent.gossip.keyring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -26,6 +27,23 @@ class KeyringManagerTest {
                     manager.onResponse(new KeyringResponse(request.round(), "b", "", List.of(KEY)));
                 }
             });
+            assertThat(report.errors()).isEmpty();
+            assertThat(report.keys()).containsEntry(KEY, 2);
+        }
+    }
+
+    /** A member that has just joined or is leaving also receives the request. */
+    @Test
+    void waitsForExpectedMemberWhenAnotherMemberResponds() throws Exception {
+        try (var manager = new KeyringManager(
+                Keyring.open(new Keyring.Config(KEY, true, true, false, true, List.of()), null), "a")) {
+            var responders = new ArrayDeque<>(List.of("new", "b"));
+            KeyringReport report = manager.run(
+                    KeyringOp.LIST,
+                    "",
+                    Set.of("b"),
+                    request -> manager.onResponse(
+                            new KeyringResponse(request.round(), responders.remove(), "", List.of(KEY))));
             assertThat(report.errors()).isEmpty();
             assertThat(report.keys()).containsEntry(KEY, 2);
         }
