@@ -120,7 +120,7 @@ sealed interface QuestionName {
     }
 
     private static QuestionName service(List<String> subject) {
-        if (isRfc2782(subject)) {
+        if (subject.size() == 2 && isRfc2782(subject)) {
             String tag = subject.get(1).substring(1);
             return new OfService(subject.getFirst().substring(1), tag.equals("tcp") ? "" : tag);
         }
@@ -128,12 +128,16 @@ sealed interface QuestionName {
     }
 
     private static QuestionName query(List<String> subject) {
-        return new OfQuery(isRfc2782(subject) ? subject.getFirst().substring(1) : String.join(".", subject));
+        return new OfQuery(
+                isRfc2782(subject)
+                        ? String.join(".", subject.subList(0, subject.size() - 1))
+                                .substring(1)
+                        : String.join(".", subject));
     }
 
     private static boolean isRfc2782(List<String> subject) {
-        return subject.size() == 2
-                && subject.get(0).startsWith("_")
-                && subject.get(1).startsWith("_");
+        return subject.size() >= 2
+                && subject.getFirst().startsWith("_")
+                && subject.getLast().startsWith("_");
     }
 }

@@ -269,6 +269,15 @@ class DnsQueryHandlerTest {
                 .containsEntry("_ip", List.of("8.8.8.8"));
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"q", "q.dots"})
+    void findsPreparedQueryByRfc2782Name(String name) throws IOException {
+        registerInstances(1);
+        catalog.query(name, "many", "");
+        assertThat(tcp("_" + name + "._tcp.query.consul.", Type.SRV).getSection(Section.ANSWER))
+                .hasSize(1);
+    }
+
     @Test
     void preparedQueryWithoutTtlUsesServiceTtl() throws IOException {
         registerInstances(1);
