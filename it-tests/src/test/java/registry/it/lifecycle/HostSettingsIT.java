@@ -65,6 +65,11 @@ final class HostSettingsIT {
                     ip addr add 10.1.0.2/24 dev lan0 label lan0:vip
                     ip addr add 10.1.0.3/24 dev lan0 label lan0vip
                     ip addr add 10.2.0.50/24 dev lan1
+                    # Both lack a carrier, but idle0 is up, like a bridge without containers.
+                    ip link add idle0 type veth peer name idle1
+                    ip link set idle0 up
+                    ip addr add 172.17.0.1/24 dev idle0
+                    ip addr add 172.18.0.1/16 dev idle1
                     ip route add 0.0.0.0/1 dev eth0
                     ip route add default via 10.1.0.1 metric 200
                     ip route add default via 10.2.0.1 metric 100
@@ -74,11 +79,12 @@ final class HostSettingsIT {
             assertThat(Stream.of(
                                     "GetInterfaceIP `lan0`",
                                     "GetAllInterfaces | include `name` `^lan` | attr `address`",
+                                    "GetPrivateInterfaces | include `name` `^idle` | attr `address`",
                                     "GetPrivateIP")
                             .map(template -> sandbox.sh("%s setup -server -acl -force -config-dir=%s -bind='{{ %s }}'"
                                     .formatted(Launcher.registry(), directory, template)))
                             .map(result -> result.all().replaceFirst("(?s).*a server at ([\\d.]+)\\..*", "$1")))
-                    .containsExactly("10.1.0.50", "10.1.0.50", "10.2.0.50");
+                    .containsExactly("10.1.0.50", "10.1.0.50", "172.17.0.1", "10.2.0.50");
         }
     }
 

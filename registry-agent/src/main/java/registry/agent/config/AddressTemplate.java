@@ -84,14 +84,18 @@ record AddressTemplate(String key, HostDefaults host) {
 
     /**
      * Returns the host's addresses that can be advertised. These are its public IPv6 addresses if {@code v6} is true,
-     * and its private IPv4 addresses otherwise.
+     * and its private IPv4 addresses otherwise. An address of the loopback interface is the last resort, because it is
+     * often a virtual IP address that several hosts share.
      */
     static List<String> reachable(boolean v6, HostDefaults host) {
-        return new AddressTemplate("", host)
+        List<HostAddress> all = new AddressTemplate("", host)
                 .forwardable(!v6).stream()
-                        .map(AddressTemplate::text)
-                        .filter(v6 ? IpAddresses::isV6 : IpAddresses::isV4)
+                        .filter(candidate -> candidate.hasCarrier() && IpAddresses.isV6(text(candidate)) == v6)
                         .toList();
+        List<HostAddress> preferred =
+                all.stream().filter(candidate -> !isOnLoopback(candidate)).toList();
+        return (preferred.isEmpty() ? all : preferred)
+                .stream().map(AddressTemplate::text).toList();
     }
 
     private String evaluate(String pipeline) {
@@ -267,10 +271,7 @@ record AddressTemplate(String key, HostDefaults host) {
             case "up" -> HostAddress::isUp;
             case "down" -> candidate -> !candidate.isUp();
             case "forwardable", "global unicast" -> AddressTemplate::isForwardable;
-            // The interface can also have a virtual IP address that several hosts share.
-            case "loopback" ->
-                candidate -> candidate.interfaceName().equals("lo")
-                        || candidate.address().isLoopbackAddress();
+            case "loopback" -> AddressTemplate::isOnLoopback;
             case "link-local unicast" -> candidate -> candidate.address().isLinkLocalAddress();
             default -> throw unknown(name);
         };
@@ -346,6 +347,10 @@ record AddressTemplate(String key, HostDefaults host) {
 
     private static String text(HostAddress candidate) {
         return IpAddresses.shortest(candidate.address()).replaceFirst("%.*", "");
+    }
+
+    private static boolean isOnLoopback(HostAddress candidate) {
+        return candidate.interfaceName().equals("lo") || candidate.address().isLoopbackAddress();
     }
 
     private static boolean isForwardable(HostAddress candidate) {

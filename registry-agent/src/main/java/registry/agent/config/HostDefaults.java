@@ -8,6 +8,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
 import registry.common.os.TextFiles;
 
 /**
@@ -27,21 +29,33 @@ record HostDefaults(String hostName, List<HostAddress> addresses) {
     private static final int IPV6_PREFIX_LENGTH = 1;
     private static final int IPV6_INTERFACE = 9;
 
-    /** An address of a network interface. {@code bits} is its prefix length. */
-    record HostAddress(String interfaceName, InetAddress address, int bits, boolean isUp, boolean hasDefaultRoute) {}
+    /**
+     * An address of a network interface.
+     *
+     * @param bits the prefix length
+     * @param isUp whether the interface is enabled, even if it has no carrier, like a bridge without containers
+     */
+    record HostAddress(
+            String interfaceName,
+            InetAddress address,
+            int bits,
+            boolean isUp,
+            boolean hasCarrier,
+            boolean hasDefaultRoute) {}
 
     static HostDefaults local() {
         try {
             String defaultInterface = defaultInterface();
+            Set<String> routedInterfaces = routedInterfaces();
             var found = new ArrayList<HostAddress>();
             // The JDK lists both the interfaces and their addresses in reverse.
             List<NetworkInterface> interfaces = NetworkInterface.networkInterfaces()
                     .sorted(Comparator.comparingInt(NetworkInterface::getIndex))
                     .toList();
             for (NetworkInterface each : interfaces) {
-                boolean isUp;
+                boolean hasCarrier;
                 try {
-                    isUp = each.isUp();
+                    hasCarrier = each.isUp();
                 } catch (SocketException e) {
                     // The interface has just been removed, or the JDK has mistaken an address label for one.
                     continue;
@@ -51,7 +65,8 @@ record HostDefaults(String hostName, List<HostAddress> addresses) {
                             each.getName(),
                             address.getAddress(),
                             address.getNetworkPrefixLength(),
-                            isUp,
+                            hasCarrier || routedInterfaces.contains(each.getName()),
+                            hasCarrier,
                             each.getName().equals(defaultInterface)));
                 }
             }
@@ -60,6 +75,17 @@ record HostDefaults(String hostName, List<HostAddress> addresses) {
         } catch (SocketException e) {
             throw new ConfigException("failed to list the host's network addresses: " + e.getMessage());
         }
+    }
+
+    /**
+     * Returns the interfaces that have an IPv4 route, which proves that they are up. {@link NetworkInterface#isUp} also
+     * requires a carrier.
+     */
+    private static Set<String> routedInterfaces() {
+        return TextFiles.lines(IPV4_ROUTES).stream()
+                .skip(1)
+                .map(line -> line.strip().split("\\s+", -1)[IPV4_INTERFACE])
+                .collect(Collectors.toSet());
     }
 
     /**

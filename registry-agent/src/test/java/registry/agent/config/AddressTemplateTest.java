@@ -3,6 +3,7 @@ package registry.agent.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.net.InetAddress;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -99,6 +100,26 @@ class AddressTemplateTest {
         assertThatThrownBy(() -> AddressTemplate.expand("bind_addr", template, HOST))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageStartingWith("bind_addr: {{");
+    }
+
+    @Test
+    void advertisesAddressOfLoopbackInterfaceOnlyIfThereIsNoOther() {
+        HostAddress virtualIp = Sources.address("lo", "10.9.9.9/32");
+        HostAddress own = Sources.address("eth0", "10.1.2.3/20");
+        assertThat(AddressTemplate.reachable(false, new HostDefaults("here", List.of(virtualIp, own))))
+                .containsExactly("10.1.2.3");
+        assertThat(AddressTemplate.reachable(false, new HostDefaults("here", List.of(virtualIp))))
+                .containsExactly("10.9.9.9");
+    }
+
+    @Test
+    void interfaceWithoutCarrierMatchesTemplateButIsNotAdvertised() {
+        var bridge = new HostAddress(
+                "docker0", InetAddress.ofLiteral("172.17.0.1"), 16, true, /* hasCarrier= */ false, false);
+        var host = new HostDefaults("here", List.of(bridge, Sources.address("eth0", "10.1.2.3/20")));
+        assertThat(AddressTemplate.expand("client_addr", "{{ GetPrivateIPs }}", host))
+                .isEqualTo("10.1.2.3 172.17.0.1");
+        assertThat(AddressTemplate.reachable(false, host)).containsExactly("10.1.2.3");
     }
 
     @Test

@@ -106,7 +106,7 @@ final class Sources {
     /** Creates a host address. Only the interface {@code eth0} has a default route. */
     static HostAddress address(String name, String network) {
         IpNetwork parsed = IpNetwork.parse(network);
-        return new HostAddress(name, parsed.address(), parsed.bits(), true, name.equals("eth0"));
+        return new HostAddress(name, parsed.address(), parsed.bits(), true, true, name.equals("eth0"));
     }
 
     LoadedConfig load() throws ConfigException {
