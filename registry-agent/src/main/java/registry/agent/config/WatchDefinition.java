@@ -62,11 +62,9 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                 rule(type.isEmpty(), "Watch type must be specified"),
                 rule(type.equals("agent_service"), "The watch type agent_service is not available in this version"),
                 rule(parsed.isEmpty(), "Unsupported watch type: " + type),
+                rule(required != null && !isSet(required), "Must specify a single " + required + " to watch"),
                 rule(
-                        required != null && parameters.path(required).asText("").isEmpty(),
-                        "Must specify a single " + required + " to watch"),
-                rule(
-                        hasType(WatchType.CHECKS) && parameters.has("service") && parameters.has("state"),
+                        hasType(WatchType.CHECKS) && isSet("service") && isSet("state"),
                         "Cannot specify service and state"),
                 rule(!hasValidTags(), "Expecting tag to be a string or []string"),
                 rule(!invalid.isEmpty(), "Invalid parameters: [" + String.join(" ", invalid) + "]"),
@@ -78,6 +76,10 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                 rule(!isHttp && !handler.equals("script"), "Handler type '" + handler + "' not recognized"),
                 rule(isHttp && url.isEmpty(), "Requires 'path' to be set: " + URL_REQUIRED),
                 skipRule(isHttp && !url.matches("(?i)https?://[^/?#\\s]+([/?#].*)?"), URL_REQUIRED));
+    }
+
+    private boolean isSet(String name) {
+        return !parameters.path(name).asText("").isEmpty();
     }
 
     private boolean hasValidTags() {

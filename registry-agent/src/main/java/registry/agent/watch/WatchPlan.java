@@ -45,11 +45,7 @@ record WatchPlan(WatchType type, String target, UnaryOperator<JsonNode> transfor
                 query.addIf(parameters.path("passingonly").asBoolean(false), "passing", "1");
                 yield UrlQuery.path("/v1/health/service/", text(parameters, "service"));
             }
-            case CHECKS ->
-                parameters.has("service")
-                        ? UrlQuery.path("/v1/health/checks/", text(parameters, "service"))
-                        : UrlQuery.path(
-                                "/v1/health/state/", parameters.path("state").asText("any"));
+            case CHECKS -> checksPath(text(parameters, "service"), text(parameters, "state"));
             case EVENT -> {
                 query.addIfNotEmpty("name", text(parameters, "name"));
                 yield "/v1/event/list";
@@ -109,6 +105,12 @@ record WatchPlan(WatchType type, String target, UnaryOperator<JsonNode> transfor
     /** Ignores a leading slash, as the {@code kv} commands and Consul's watches do. */
     private static String kvPath(String key) {
         return UrlQuery.path("/v1/kv/", key.startsWith("/") ? key.substring(1) : key);
+    }
+
+    private static String checksPath(String service, String state) {
+        return service.isEmpty()
+                ? UrlQuery.path("/v1/health/state/", state.isEmpty() ? "any" : state)
+                : UrlQuery.path("/v1/health/checks/", service);
     }
 
     private static List<String> tags(JsonNode parameters) {

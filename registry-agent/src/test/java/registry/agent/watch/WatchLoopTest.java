@@ -98,11 +98,21 @@ class WatchLoopTest {
                 "{\"type\": \"service\", \"service\": \"web\", \"tag\": [\"a\", \"b&\"]} | /v1/health/service/web?tag=a&tag=b%26",
                 "{\"type\": \"services\", \"filter\": \"x == y\"} | /v1/catalog/services?filter=x+%3D%3D+y",
                 "{\"type\": \"checks\"} | /v1/health/state/any",
+                "{\"type\": \"checks\", \"service\": \"\", \"state\": \"\"} | /v1/health/state/any",
+                "{\"type\": \"checks\", \"service\": \"web\", \"state\": \"\"} | /v1/health/checks/web",
                 "{\"type\": \"checks\", \"state\": \"critical\"} | /v1/health/state/critical",
                 "{\"type\": \"checks\", \"service\": \"web\"} | /v1/health/checks/web"
             })
     void buildsQueryForEachWatchType(String json, String target) {
+        assertThat(watch(json).validate()).isEmpty();
         assertThat(WatchPlan.of(watch(json)).target()).isEqualTo(target);
+    }
+
+    @Test
+    void rejectsChecksWatchWithServiceAndState() {
+        var watch = watch("{\"type\": \"checks\", \"service\": \"web\", \"state\": \"any\"}");
+
+        assertThat(watch.validate()).contains("Cannot specify service and state");
     }
 
     @Test
