@@ -1779,7 +1779,7 @@ paths:
                 type: object
                 properties:
                   Query: {$ref: '#/components/schemas/PreparedQuery'}
-                  Index: {type: integer, format: uint64, description: Same as the `X-Consul-Index` header.}
+                  Index: {type: integer, format: uint64, description: Always 0.}
                   LastContact: {type: integer, description: 'Age of the data, in nanoseconds.'}
                   KnownLeader: {type: boolean, description: Same as the `X-Consul-KnownLeader` header.}
                   ConsistencyLevel: {type: string, description: Present for compatibility with Consul.}
@@ -4368,7 +4368,7 @@ components:
             TTL: {type: string, description: TTL of DNS answers.}
         Datacenter: {type: string, description: Datacenter that provided the instances.}
         Failovers: {type: integer, description: Number of remote datacenters that were queried.}
-        Index: {type: integer, format: uint64, description: Same as the `X-Consul-Index` header.}
+        Index: {type: integer, format: uint64, description: Always 0.}
         LastContact: {type: integer, description: 'Age of the data, in nanoseconds.'}
         KnownLeader: {type: boolean, description: Same as the `X-Consul-KnownLeader` header.}
         ConsistencyLevel: {type: string, description: Present for compatibility with Consul.}
