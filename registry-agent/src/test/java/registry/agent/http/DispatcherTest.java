@@ -176,6 +176,14 @@ class DispatcherTest {
                 .isEqualTo(status);
     }
 
+    /** A proxy may replace the {@code Connection} header and still forward {@code Upgrade}. */
+    @ParameterizedTest
+    @CsvSource({"keep-alive", "Upgrade"})
+    void ignoresUpgradeHeader(String connection) throws IOException {
+        var response = api.send("GET", "/v1/status/leader", "Upgrade: h2c", "Connection: " + connection);
+        assertThat(response.status()).isEqualTo(200);
+    }
+
     @Test
     void rejectsRequestWithoutHostHeader() throws IOException {
         try (Wire wire = api.wire()) {

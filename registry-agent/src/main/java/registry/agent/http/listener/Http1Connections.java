@@ -79,6 +79,10 @@ final class Http1Connections extends HttpConnectionFactory {
                         throw new HttpException.RuntimeException(HttpStatus.REQUEST_HEADER_FIELDS_TOO_LARGE_431);
                     }
                     ((RequestHeaderParser) getParser()).countField();
+                    if (field.getHeader() == HttpHeader.UPGRADE) {
+                        // No upgrade is offered, and Jetty would reject this field without "Connection: Upgrade".
+                        return;
+                    }
                     super.parsedHeader(field.getHeader() == HttpHeader.HOST ? parseHost(field) : field);
                 }
 
