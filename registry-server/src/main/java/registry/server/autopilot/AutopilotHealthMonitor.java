@@ -104,7 +104,7 @@ public final class AutopilotHealthMonitor {
                         || (follower.responsive()
                                 && follower.lastContactMillis()
                                         <= config.lastContactThreshold().toMillis()
-                                && follower.lastIndex() + config.maxTrailingLogs() >= leader.lastIndex()));
+                                && isCaughtUp(follower, leader, config)));
         return new ServerHealth(
                 peer.id(),
                 peer.node(),
@@ -121,6 +121,11 @@ public final class AutopilotHealthMonitor {
                 healthy,
                 updateStableSince(follower.raftId(), healthy),
                 meta(peer.node()));
+    }
+
+    private static boolean isCaughtUp(FollowerProgress follower, FollowerProgress leader, AutopilotConfig config) {
+        long trailing = Math.max(0, leader.lastIndex() - follower.lastIndex());
+        return Long.compareUnsigned(trailing, config.maxTrailingLogs()) <= 0;
     }
 
     private synchronized Instant updateStableSince(String raftId, boolean healthy) {

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.api.AutopilotConfig;
 import registry.common.identity.MembershipView;
@@ -72,6 +73,27 @@ class AutopilotHealthMonitorTest {
         consensus.unresponsive.add("s2");
         assertThat(autopilot.evaluate().healthy()).isFalse();
         assertThat(autopilot.evaluate().failureTolerance()).isZero();
+    }
+
+    /** The limit is unsigned, so -1 is its highest value. */
+    @ParameterizedTest
+    @CsvSource({
+        "100, 0, true",
+        "99, 0, false",
+        "101, 0, true",
+        "99, 1, true",
+        "1, 9223372036854775807, true",
+        "1, -1, true"
+    })
+    void followerIsHealthyWithinMaxTrailingLogs(long followerIndex, long maxTrailingLogs, boolean isHealthy) {
+        for (String name : List.of("s1", "s2", "s3")) {
+            members.put(name, "10.0.0.1", 8300, MembershipView.State.ALIVE, name);
+        }
+        consensus.lastIndexes.put("s2", followerIndex);
+        var config = new AutopilotConfig(
+                true, Duration.ofSeconds(1), maxTrailingLogs, 0, Duration.ZERO, "", false, "", 0, 0);
+
+        assertThat(autopilot(config).evaluate().healthy()).isEqualTo(isHealthy);
     }
 
     @ParameterizedTest

@@ -1,7 +1,9 @@
 package registry.server.autopilot;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import registry.api.ApiException;
@@ -16,6 +18,7 @@ public final class FakeConsensus extends StubConsensus {
     /** The voters whose name and address are unknown, by ID. */
     public final List<String> unnamed = new ArrayList<>();
 
+    final Map<String, Long> lastIndexes = new HashMap<>();
     AutopilotConfig configured = AutopilotConfig.DEFAULT;
     public String clusterId = "";
     public List<Recovery> ancestry = List.of();
@@ -35,7 +38,8 @@ public final class FakeConsensus extends StubConsensus {
         List<FollowerProgress> progress = new ArrayList<>();
         for (Peer peer : peers()) {
             boolean responsive = !unresponsive.contains(peer.node());
-            progress.add(new FollowerProgress(peer.node(), peer, responsive, 10, 1, 100));
+            long lastIndex = lastIndexes.getOrDefault(peer.node(), 100L);
+            progress.add(new FollowerProgress(peer.node(), peer, responsive, 10, 1, lastIndex));
         }
         return progress;
     }
