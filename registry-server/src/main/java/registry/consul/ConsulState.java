@@ -182,7 +182,8 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
     static void requireEnoughHeap(long bytes, long heap) throws IOException {
         if (bytes > heap / 2) {
             throw new IOException(("not enough memory to import the Consul state: the state is %d MiB and "
-                            + "the heap is %d MiB; restart the servers and this agent with REGISTRY_HEAP=%dm")
+                            + "the heap is %d MiB; restart the servers and this agent with REGISTRY_HEAP=%dm. "
+                            + "A command that reads a data directory needs REGISTRY_JAVA_OPTS=-Xmx%<dm")
                     .formatted(bytes >> 20, heap >> 20, (3 * bytes) >> 20));
         }
     }

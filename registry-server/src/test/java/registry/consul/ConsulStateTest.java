@@ -250,7 +250,8 @@ class ConsulStateTest {
     void rejectsStateThatExceedsHeap() throws Exception {
         ConsulState.requireEnoughHeap(100L << 20, 256L << 20);
         assertThatThrownBy(() -> ConsulState.requireEnoughHeap(200L << 20, 256L << 20))
-                .hasMessageEndingWith("REGISTRY_HEAP=600m");
+                .hasMessageContaining("REGISTRY_HEAP=600m")
+                .hasMessageEndingWith("REGISTRY_JAVA_OPTS=-Xmx600m");
     }
 
     /**
