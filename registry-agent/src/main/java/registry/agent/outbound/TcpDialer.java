@@ -16,6 +16,7 @@ import java.util.concurrent.ExecutorCompletionService;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import registry.common.net.IpAddresses;
 import registry.common.net.IpNetwork;
@@ -39,6 +40,10 @@ public final class TcpDialer {
                     "168.63.129.16") // Azure
             .map(IpNetwork::parse)
             .toList();
+
+    /** A host name whose last label is not a number, so that no resolver reads it as an IPv4 address. */
+    private static final Pattern HOST_NAME =
+            Pattern.compile("(?i)([\\w-]+\\.)*(?!(\\d+|0x\\p{XDigit}*)\\.?$)[\\w-]+\\.?");
 
     /** The delay before the next address is tried in parallel. Go uses the same value. */
     private static final Duration FALLBACK_DELAY = Duration.ofMillis(300);
@@ -129,10 +134,16 @@ public final class TcpDialer {
      * Verifies that the caller may reach a host through a proxy. A name that cannot be resolved locally is allowed,
      * because the proxy resolves it.
      *
-     * @throws IOException if the caller runs in restricted mode and all addresses of the host are blocked
+     * @throws IOException if the caller runs in restricted mode and the host is ambiguous or all its addresses are
+     *     blocked
      */
     static void checkAllowed(String host, Duration timeout) throws IOException, InterruptedException {
         if (RESTRICTED.isBound()) {
+            if (!isUnambiguous(host)) {
+                throw new IOException(("dial tcp: the proxy could read host \"%s\" as a link-local address; use a "
+                                + "host name or an IP address in standard notation, or set enable_link_local_checks")
+                        .formatted(host));
+            }
             List<InetAddress> all;
             try {
                 all = lookUp("tcp", host, timeout);
@@ -141,6 +152,14 @@ public final class TcpDialer {
             }
             filterAllowed("tcp", all);
         }
+    }
+
+    /** Returns false for a host that a proxy may read differently, such as {@code 2852039166} or an octal address. */
+    private static boolean isUnambiguous(String host) {
+        return HOST_NAME.matcher(host).matches()
+                || IpAddresses.isV6(host)
+                || (IpAddresses.isV4(host)
+                        && InetAddress.ofLiteral(host).getHostAddress().equals(host));
     }
 
     private static List<InetAddress> filterAllowed(String network, List<InetAddress> all) throws IOException {

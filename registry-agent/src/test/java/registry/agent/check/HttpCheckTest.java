@@ -2,6 +2,7 @@ package registry.agent.check;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.awaitility.Awaitility.await;
 import static registry.api.CheckStatus.CRITICAL;
 import static registry.api.CheckStatus.PASSING;
@@ -129,7 +130,47 @@ class HttpCheckTest {
         String from = url.startsWith("/") ? base + url : url;
         HttpCheck check = check(from, "GET", Map.of(), "");
         assertThat(TcpDialer.runRestricted(() -> check.run(CONTEXT)).output()).contains("is a link-local address");
-        assertThat(check.run(CONTEXT).output()).doesNotContain("link-local");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"169.254.169.254", "2852039166"})
+    void unrestrictedCheckMaySendAnyHostToProxy(String host) throws Exception {
+        var proxies = ProxyEnvironment.of(Map.of("http_proxy", base));
+        String url = "http://" + host + "/echo";
+
+        assertThat(send(url, proxies).body()).startsWith("GET " + url);
+    }
+
+    /** A proxy can read each of these hosts as a blocked address, although the agent's resolver does not. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "2852039166",
+                "0xA9FEA9FE",
+                "169.254.43518",
+                "169.254.169.0xfe",
+                "169.254.169.254.",
+                "168.63.129.020",
+                "169.254.169.%32%35%34",
+                "a\uFF20169.254.169.254",
+                "169.254.169.254\uFF0Fa",
+                "[fe80::1%25unknown]"
+            })
+    void restrictedCheckCannotSendDisguisedAddressToProxy(String host) {
+        var proxies = ProxyEnvironment.of(Map.of("http_proxy", base));
+
+        assertThatIOException()
+                .isThrownBy(() -> TcpDialer.runRestricted(() -> send("http://" + host + "/echo", proxies)))
+                .withMessageContaining("enable_link_local_checks");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"192.0.2.10", "[2001:db8::1]", "1.my_app.invalid.", "3f4a5b6c7d8e"})
+    void restrictedCheckReachesOtherHostsThroughProxy(String host) throws Exception {
+        var proxies = ProxyEnvironment.of(Map.of("http_proxy", base));
+        String url = "http://" + host + "/echo";
+
+        assertThat(TcpDialer.runRestricted(() -> send(url, proxies)).body()).startsWith("GET " + url);
     }
 
     @Test

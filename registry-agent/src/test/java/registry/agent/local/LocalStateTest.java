@@ -108,9 +108,10 @@ class LocalStateTest {
 
     @Test
     void blocksLinkLocalTargetsOnlyForApiChecks() throws Exception {
-        String metadata = "169.254.169.254:80";
-        open(files(Checks.tcp("of a file", TTL, metadata)));
-        state.addCheck(ALLOW_ALL, Checks.tcp("of the API", TTL, metadata));
+        // Without a zone, the kernel rejects this address before it sends a packet.
+        String linkLocal = "[fe80::1]:80";
+        open(files(Checks.tcp("of a file", TTL, linkLocal)));
+        state.addCheck(ALLOW_ALL, Checks.tcp("of the API", TTL, linkLocal));
         clock.advance(Duration.ofSeconds(1));
         awaitWakeUp()
                 .until(() -> state.checks().values().stream()
