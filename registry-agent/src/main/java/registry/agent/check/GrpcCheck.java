@@ -46,7 +46,7 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
     @Override
     public CheckResult run(Context context) throws InterruptedException {
         try (var connection = Http2Connection.connect(address(), grpcUseTls, context)) {
-            Http2Connection.Response response = connection.call(requestHeaders(), requestBody());
+            Http2Connection.Response response = connection.call(requestHeaders(context), requestBody());
             requireSuccess(response);
             int status = servingStatus(response.body());
             return status == SERVING
@@ -74,11 +74,19 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
         };
     }
 
-    private MetaData.Request requestHeaders() {
-        // Pass the port as part of the host, so that :authority is the address as configured.
+    /** Returns the {@code :authority} that Go's gRPC client sends. A reverse proxy routes by this value. */
+    private String authority(Context context) {
+        if (grpcUseTls && !context.tls().serverName().isEmpty()) {
+            return context.tls().serverName();
+        }
+        return address().startsWith(":") ? "localhost" + address() : address();
+    }
+
+    private MetaData.Request requestHeaders(Context context) {
+        // Pass the port as part of the host, so that Jetty does not omit a default port.
         HttpURI uri = HttpURI.build()
                 .scheme(grpcUseTls ? "https" : "http")
-                .host(address())
+                .host(authority(context))
                 .path("/grpc.health.v1.Health/Check");
         HttpFields fields = HttpFields.build()
                 .add("content-type", CONTENT_TYPE)

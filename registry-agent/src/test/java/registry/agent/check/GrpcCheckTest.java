@@ -15,6 +15,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HexFormat;
 import java.util.stream.Stream;
@@ -23,10 +24,13 @@ import org.eclipse.jetty.http2.hpack.HpackDecoder;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
+import registry.agent.outbound.OutboundTls;
+import registry.common.tls.ClientTls;
 
 /** Tests gRPC and H2PING checks against a server that responds with handwritten HTTP/2 frames (RFC 9113). */
 class GrpcCheckTest {
@@ -74,16 +78,31 @@ class GrpcCheckTest {
         assertThat(received).endsWith("\n\u0003web");
     }
 
-    @Test
-    void sendsConfiguredAddressAsAuthority() throws Exception {
+    @ParameterizedTest
+    @CsvSource({
+        "127.0.0.1, false, web.test, 127.0.0.1:PORT",
+        "'', false, '', localhost:PORT",
+        "127.0.0.1, true, '', 127.0.0.1:PORT",
+        "127.0.0.1, true, web.test, web.test"
+    })
+    void sendsTlsServerNameOrAddressAsAuthority(
+            String host, boolean useTls, String serverName, String expected, @TempDir Path dir) throws Exception {
+        if (useTls) {
+            server.close();
+            server = SelfSignedTls.context(dir)
+                    .getServerSocketFactory()
+                    .createServerSocket(0, 10, InetAddress.getLoopbackAddress());
+        }
+        String port = String.valueOf(server.getLocalPort());
+        var tls = new OutboundTls.Options(ClientTls.INSECURE, serverName);
         serve(SETTINGS + HEADERS + SERVING + OK);
-        check(address);
+        new GrpcCheck(host + ":" + port, useTls).run(Checks.context(tls, Duration.ofSeconds(20), 4096));
 
         // The header block is followed by an empty gRPC message of five bytes.
         var block = StandardCharsets.ISO_8859_1.encode(received).limit(received.length() - 5);
         var request = (MetaData.Request) new HpackDecoder(4096, () -> 0).decode(block);
 
-        assertThat(request.getHttpURI().getAuthority()).isEqualTo(address);
+        assertThat(request.getHttpURI().getAuthority()).isEqualTo(expected.replace("PORT", port));
     }
 
     static Stream<Arguments> healthyResponses() {
