@@ -165,11 +165,13 @@ public record GoUrl(
     /** Resolves the value of a {@code Location} header against this URL. */
     public GoUrl resolve(String location) {
         GoUrl reference = parse(location);
-        if (!reference.scheme.isEmpty()) {
-            return reference;
-        }
-        if (!reference.authority.isEmpty()) {
-            return new GoUrl(scheme, reference.userInfo, reference.authority, reference.path, reference.query);
+        if (!reference.scheme.isEmpty() || !reference.authority.isEmpty()) {
+            return new GoUrl(
+                    reference.scheme.isEmpty() ? scheme : reference.scheme,
+                    reference.userInfo,
+                    reference.authority,
+                    reference.path.isEmpty() ? "" : removeDotSegments(reference.path),
+                    reference.query);
         }
         if (reference.path.isEmpty()) {
             return new GoUrl(scheme, userInfo, authority, path, reference.query == null ? query : reference.query);

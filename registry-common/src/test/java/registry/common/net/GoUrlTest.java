@@ -65,6 +65,8 @@ class GoUrlTest {
                 "../g http://a/b/g",
                 "../../.. http://a/",
                 "../../../g http://a/g",
+                "//g/x/../y http://g/y",
+                "https://b/x/./../y https://b/y",
                 "https://b/x https://b/x"
             })
     void resolvesRedirectLocations(String location, String expected) {
