@@ -112,7 +112,7 @@ paths:
         both fields, `CheckID` is ignored. If the body has neither field, the request removes the node with all of its
         services and checks.
 
-        Required ACL: `node:write`.
+        Required ACL: `node:write`. To remove a service instance or one of its checks, `service:write` is also enough.
       parameters:
         - $ref: '#/components/parameters/pretty'
       requestBody:
@@ -185,7 +185,7 @@ paths:
       description: |-
         Returns a map from each service name to the tags of its instances.
 
-        Required ACL: `service:read`.
+        Required ACL: `service:read`. With `filter` or `node-meta`, also `node:read`.
       parameters:
         - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/dc'
