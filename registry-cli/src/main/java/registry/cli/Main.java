@@ -72,6 +72,9 @@ public final class Main {
     /** The commands that fail if they get an argument. Consul's other commands without arguments ignore them. */
     private static final Pattern NO_ARGUMENT_COMMANDS = Pattern.compile("catalog .*|debug|login|logout|test-cluster");
 
+    /** The commands whose arguments are the command line of another program. */
+    private static final Set<String> CHILD_COMMANDS = Set.of("exec", "lock", "watch");
+
     // These lists define the sections of the top-level help. All other commands are listed under "Operate the cluster".
     private static final List<String> INSPECT_COMMANDS =
             List.of("catalog", "checks", "info", "members", "monitor", "status", "why");
@@ -304,8 +307,10 @@ public final class Main {
             return printHelp(args);
         }
         if (first.equals("help") && args.size() > 1) {
-            return dispatch(
-                    Stream.concat(args.stream().skip(1), Stream.of("-h")).toList());
+            List<String> words = args.subList(1, args.size());
+            return ACTIONS.containsKey(String.join(" ", COMMANDS.commandPath(words)))
+                    ? printHelp(words)
+                    : dispatch(Stream.concat(words.stream(), Stream.of("-h")).toList());
         }
         if (VERSION.contains(first)) {
             return run("version", List.of());
@@ -379,7 +384,7 @@ public final class Main {
         }
         Flags flags = COMMANDS.flags(name);
         try (var agent = new AgentConnection(flags, terminal)) {
-            if (flags.parse(args, trailingFlags(name))) {
+            if (flags.parse(args, trailingFlags(name)) && !hasHelpFlag(name, args)) {
                 // The agent's flags are checked together with its configuration files.
                 if (!name.equals("agent") && !name.equals("validate")) {
                     Unsupported.checkFlags(flags, terminal);
@@ -421,6 +426,12 @@ public final class Main {
             Thread.currentThread().interrupt();
             return 1;
         }
+    }
+
+    /** Returns whether the arguments request help. As in Consul, the flag may also follow a positional argument. */
+    private static boolean hasHelpFlag(String name, List<String> args) {
+        return !CHILD_COMMANDS.contains(name)
+                && args.stream().takeWhile(arg -> !arg.equals("--")).anyMatch(HELP::contains);
     }
 
     /** The warning does not quote the arguments, because they may include a flag with a secret. */

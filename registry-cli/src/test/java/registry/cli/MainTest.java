@@ -766,6 +766,25 @@ class MainTest {
         return "[" + String.join(",", pairs) + "]";
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "acl set-agent-token default -h, acl set-agent-token",
+        "maint -enable web --help, maint",
+        "help acl set-agent-token default, acl set-agent-token",
+        "help lock jobs true, lock"
+    })
+    void requestForHelpDoesNotRunCommand(String words, String command) {
+        assertThat(line.run(words.split(" ")).out()).startsWith("Usage: consul " + command);
+        assertThat(line.requests()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"kv delete -- -h", "lock jobs df -h"})
+    void helpFlagIsArgumentAfterDoubleDashOrInChildCommand(String words) {
+        assertThat(line.run(words.split(" ")).out()).isEmpty();
+        assertThat(line.requests()).isNotEmpty();
+    }
+
     @Test
     void printsHelpOfCommandWhereverHelpFlagIs() {
         for (String command : Main.ACTIONS.keySet()) {
