@@ -419,7 +419,12 @@ class TestClusterIT {
     @Test
     void worksWithoutExtensionAndWithAcls(@TempDir Path directory) throws Exception {
         Path config = directory.resolve("acl.hcl");
-        Files.writeString(config, "acl { enabled = true default_policy = \"deny\" }");
+        // The addresses of a real agent's file have no effect.
+        Files.writeString(config, """
+                acl { enabled = true default_policy = "deny" }
+                bind_addr = "{{ GetInterfaceIP `missing0` }}"
+                advertise_addr = "{{ GetInterfaceIP `missing0` }}"
+                """);
         TestCluster plain = TestCluster.of(1, "-clients=0", "-config=" + config);
         assertFails(IllegalStateException.class, "call start()", plain::http);
         try (plain) {

@@ -130,6 +130,7 @@ final class TestAgent {
         args.add("-data-dir=" + directory.resolve("data"));
         args.add("-server=" + isServer());
         args.add("-bind=" + ClusterLayout.PEER_HOST);
+        args.add("-advertise=" + ClusterLayout.PEER_HOST);
         args.add("-client=" + IpAddresses.shortest(layout.listen()));
         args.add("-http-port=" + port(Listener.HTTP));
         args.add("-dns-port=" + port(Listener.DNS));

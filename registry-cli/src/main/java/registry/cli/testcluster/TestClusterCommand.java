@@ -2,6 +2,7 @@ package registry.cli.testcluster;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -11,6 +12,7 @@ import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
+import java.util.List;
 import java.util.TreeMap;
 import java.util.UUID;
 import registry.agent.config.ConfigLoader;
@@ -136,10 +138,13 @@ public final class TestClusterCommand {
         if (layout.extraConfigFiles().isEmpty()) {
             return "";
         }
-        AclConfig acl = ConfigLoader.load(ConfigSources.files(layout.configFiles(), ""))
-                .config()
-                .acl()
-                .server();
+        // Use the agents' address. The default requires a host with exactly one private address.
+        ObjectNode addresses = Json.mapper()
+                .createObjectNode()
+                .put("bind_addr", ClusterLayout.PEER_HOST)
+                .put("advertise_addr", ClusterLayout.PEER_HOST);
+        var sources = new ConfigSources(/* devMode= */ false, layout.configFiles(), "", List.of(), addresses);
+        AclConfig acl = ConfigLoader.load(sources).config().acl().server();
         return acl.enabled() ? acl.initialManagement() : "";
     }
 
