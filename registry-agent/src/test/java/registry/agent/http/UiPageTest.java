@@ -43,6 +43,9 @@ class UiPageTest {
                     .isEqualTo(304);
             assertThat(api.send("GET", "/ui/dc1/services/web").header("Location"))
                     .isEqualTo("./../../#/services/web");
+            assertThat(api.send("GET", "/ui/dc2/kv/name/edit").header("Location"))
+                    .isEqualTo("./../../../?dc=dc2#/key/name");
+            assertThat(api.send("GET", "/ui/services/web").header("Location")).isEqualTo("./../#/web");
             assertThat(api.send("GET", "/").header("Location")).isEqualTo("ui/");
             // Uptime monitors send HEAD requests.
             assertThat(api.send("HEAD", "/").status()).isEqualTo(301);

@@ -3,6 +3,8 @@ package registry.agent.http.local;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.List;
 import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
 import registry.agent.http.route.ApiRequest;
@@ -13,6 +15,8 @@ import registry.rpc.ApiResponse;
 
 /** Serves the web UI at {@code /ui/}. */
 final class UiRoutes {
+    private static final Pattern CONSUL_PAGE = Pattern.compile("([^/]+)/(overview|services|nodes|kv|acls)(/.*)?");
+
     private final Supplier<AgentConfig> current;
 
     @GuardedBy("this")
@@ -55,7 +59,7 @@ final class UiRoutes {
             // in this UI, such as /ui/#/services/web.
             String up = "../".repeat((int) rest.chars().filter(c -> c == '/').count());
             String page = PercentEncoding.path(pageOf(rest.substring(rest.indexOf('/') + 1)));
-            return ApiResponse.empty(302).with("Location", "./" + up + "#/" + page);
+            return ApiResponse.empty(302).with("Location", "./" + up + datacenterQuery(rest) + "#/" + page);
         }
         UiDocument current = document();
         ApiResponse response = current.etag().equals(request.header("If-None-Match"))
@@ -66,6 +70,14 @@ final class UiRoutes {
                 .with("Content-Security-Policy", current.contentSecurityPolicy())
                 .with("Referrer-Policy", "no-referrer")
                 .with("X-Content-Type-Options", "nosniff");
+    }
+
+    /** Returns the query that selects the datacenter in a path of Consul's UI, unless it is the agent's own. */
+    private String datacenterQuery(String path) {
+        Matcher page = CONSUL_PAGE.matcher(path);
+        boolean isRemote = page.matches()
+                && !page.group(1).equalsIgnoreCase(current.get().node().datacenter());
+        return isRemote ? "?dc=" + PercentEncoding.query(page.group(1)) : "";
     }
 
     /** Translates a path of Consul's UI if this UI has another path for the same page. */
