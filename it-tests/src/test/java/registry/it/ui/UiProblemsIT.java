@@ -253,6 +253,12 @@ final class UiProblemsIT {
         browser.awaitText(".change", "Down");
         browser.awaitTrue("document.querySelector('.main + .bars .critical') !== null");
 
+        browser.value("location.hash = '#/?q=node:gone'");
+        browser.awaitText("h1", "mailer is down");
+        browser.awaitTexts(".problem h3", "Node gone has left the cluster");
+        browser.value("location.hash = '#/services/mailer'");
+        browser.awaitTrue("document.querySelector('.main + .bars') !== null");
+
         browser.click(".problem button", "Dismiss");
         browser.awaitTexts("dialog code", "registry dismiss node:gone");
         browser.click("dialog button", "Dismiss");

@@ -72,6 +72,7 @@ const problemTerms = problem => [
     problem.Detail,
     problem.Services,
     `is:${problemStatus(problem)}`,
+    problem.Nodes?.map(node => `node:${node}`),
     problem.Causes.map(cause => [`node:${cause.Node}`, Object.values(cause)]),
 ];
 
