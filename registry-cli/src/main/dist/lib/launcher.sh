@@ -144,6 +144,7 @@ exec_java() {
     # - UseBASE64Intrinsics is off, because C2's decoder overflows the heap before Java 25.0.5.1 (CVE-2026-114938).
     # - referencesPerCacheLine keeps Jetty from starting JMX, and the FALLBACK locale provider keeps Jackson from
     #    loading locale data. Together they save 3 MB and 0.2 s of CPU time.
+    # - Listeners ignore SNI, because they have one certificate and the JDK would reject a name with an underscore.
     # - use_unsafe_pre22_gencode suppresses a warning about JRaft that an operator cannot act on. ADR 7 describes the risk.
     _registry_run='exec'
     [ $$ != 1 ] || _registry_run=run_as_child
@@ -157,6 +158,6 @@ exec_java() {
         -Dstdout.encoding=UTF-8 -Dstderr.encoding=UTF-8 -Dcom.google.protobuf.use_unsafe_pre22_gencode=true \
         "-Dregistry.command=${0##*/}" "-Dregistry.launcher=$0" "-Dregistry.files=$_registry_files" \
         '-Djdk.serialFilter=!*' "-Djava.security.properties=$_registry_home/lib/java.security" \
-        "-Djava.library.path=$_registry_home/lib/native" \
+        "-Djava.library.path=$_registry_home/lib/native" -Djdk.tls.server.disableExtensions=server_name \
         $_registry_user_flags -cp "$_registry_jar" "$_registry_main" "$@"
 }

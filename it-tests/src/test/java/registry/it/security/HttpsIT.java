@@ -178,6 +178,22 @@ final class HttpsIT {
         return Launcher.run(command, Map.of(), "").out();
     }
 
+    /** Go and curl send names with underscores, such as those of containers. */
+    @Test
+    @Tag("jvm")
+    @RequiresPrograms("openssl")
+    void acceptsServerNameWithUnderscore(@TempDir Path directory) throws Exception {
+        int port = Ports.free();
+        var setup = Certificates.in(directory)
+                .addTo(AgentProcess.agent())
+                .with("verify_incoming_https", false)
+                .httpsPort(port);
+        try (AgentProcess _ = setup.start()) {
+            var command = List.of("openssl", "s_client", "-connect", "127.0.0.1:" + port, "-servername", "my_agent");
+            assertThat(Launcher.run(command, Map.of(), "").out()).contains("BEGIN CERTIFICATE");
+        }
+    }
+
     /** The JDK renews its TLS 1.3 keys after 2^37 bytes. This test lowers that limit to 2^18. */
     @Test
     @Tag("jvm")
