@@ -27,6 +27,7 @@ import java.util.concurrent.ConcurrentLinkedDeque;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.common.limit.DecodingMemory;
+import registry.common.os.SystemError;
 import registry.common.tls.ClientTls;
 
 /**
@@ -259,8 +260,7 @@ public final class RegistryClient implements AutoCloseable {
         boolean reusable = false;
         try (var memory = new DecodingMemory()) {
             connection.setSoTimeout(Math.clamp(readTimeout.toMillis(), 1, Integer.MAX_VALUE));
-            write(request, connection.getOutputStream());
-            Http1Response response = Http1Response.read(new BufferedInputStream(connection.getInputStream()));
+            Http1Response response = sendAndReadHeaders(request, connection);
             agent.tls().markAccepted();
             List<byte[]> body = new ArrayList<>();
             InputStream in = response.body();
@@ -284,6 +284,29 @@ public final class RegistryClient implements AutoCloseable {
             } else {
                 connection.close();
             }
+        }
+    }
+
+    /** An agent that rejects a large request responds and closes the connection without reading the body. */
+    private Http1Response sendAndReadHeaders(Request request, Socket connection) throws IOException {
+        var in = new BufferedInputStream(connection.getInputStream());
+        try {
+            write(request, connection.getOutputStream());
+        } catch (IOException e) {
+            if (SystemError.BROKEN_PIPE.matches(e) || SystemError.CONNECTION_RESET.matches(e)) {
+                return readRejection(in).orElseThrow(() -> e);
+            }
+            throw e;
+        }
+        return Http1Response.read(in);
+    }
+
+    /** Returns empty if no error response has arrived, or if TLS has already discarded it. */
+    private static Optional<Http1Response> readRejection(InputStream in) {
+        try {
+            return Optional.of(Http1Response.read(in)).filter(response -> response.code() >= 400);
+        } catch (IOException e) {
+            return Optional.empty();
         }
     }
 

@@ -42,6 +42,32 @@ final class RegistryClientTest {
         }
     }
 
+    @Test
+    void returnsErrorResponseThatArrivesBeforeTheBodyIsSent() throws Exception {
+        var body = new byte[16 << 20];
+        try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
+                var client = new RegistryClient(URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
+            Thread.startVirtualThread(new FutureTask<>(() -> {
+                for (String response :
+                        List.of(RESPONSE.replace("200 OK", "403 Forbidden\r\nConnection: close"), RESPONSE, "")) {
+                    try (Socket connection = server.accept()) {
+                        connection.getInputStream().skipNBytes(1);
+                        connection.getOutputStream().write(response.getBytes(UTF_8));
+                    }
+                }
+                return true;
+            }));
+            RegistryClient.Response denied = client.put("/v1/snapshot", body, WAKEUP_TIMEOUT);
+            assertThat(denied.status()).isEqualTo(403);
+            assertThat(denied.text()).isEqualTo("one");
+            // Neither a success nor a missing response hides the failed write.
+            for (int n = 0; n < 2; n++) {
+                assertThatThrownBy(() -> client.put("/v1/snapshot", body, WAKEUP_TIMEOUT))
+                        .hasMessageMatching("Broken pipe|Connection reset.*");
+            }
+        }
+    }
+
     /** A caller that controls a path or a token must not be able to inject headers or requests. */
     @Test
     void rejectsRequestInjection() throws Exception {
