@@ -94,6 +94,7 @@ public final class LockCommand {
                     ? new KeyLock(session, KvCommands.path(keyPrefix + LOCK))
                     : new SemaphoreLock(session, keyPrefix, holders);
             acquire(lock, timeout.isZero() ? NO_TIMEOUT : timeout);
+            session.renewIfLate();
             int status = runChild(lock, session, child);
             shutdown.beginCleanup();
             if (reason.get() != StopReason.RENEWAL_OVERDUE) {

@@ -114,18 +114,44 @@ final class LockSession implements AutoCloseable {
                 Duration elapsed = Duration.ofNanos(clock.nanos() - startNanos);
                 clock.sleep(renewalDelay(succeeded, elapsed));
                 startNanos = clock.nanos();
-                Response response = tryToSend("renew");
-                succeeded = response != null && response.status() == 200;
-                if (succeeded) {
-                    lastRenewalNanos = startNanos;
-                }
-                if (response != null && response.status() == 404) {
-                    ended = true;
-                }
+                succeeded = tryToRenew();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    private boolean tryToRenew() {
+        long startNanos = clock.nanos();
+        Response response = tryToSend("renew");
+        boolean succeeded = response != null && response.status() == 200;
+        if (succeeded) {
+            lastRenewalNanos = startNanos;
+        }
+        if (response != null && response.status() == 404) {
+            ended = true;
+        }
+        return succeeded;
+    }
+
+    /**
+     * Renews the session now if the regular renewal is late. The lock can be acquired before the first renewal after an
+     * outage, and the child process would then be terminated as soon as it starts.
+     *
+     * @throws CommandException if the renewal fails and {@code RENEWAL_TIMEOUT} has passed
+     */
+    void renewIfLate() {
+        if (nanosSinceRenewal() > RENEWAL_INTERVAL.toNanos()) {
+            tryToRenew();
+        }
+        if (nanosSinceRenewal() >= RENEWAL_TIMEOUT.toNanos()) {
+            throw new CommandException("Lock acquisition failed: the session was not renewed for %d s"
+                    .formatted(RENEWAL_TIMEOUT.toSeconds()));
+        }
+    }
+
+    private long nanosSinceRenewal() {
+        return clock.nanos() - lastRenewalNanos;
     }
 
     /**
@@ -143,7 +169,7 @@ final class LockSession implements AutoCloseable {
      */
     void awaitRenewalOverdue() throws InterruptedException {
         while (true) {
-            long remaining = RENEWAL_TIMEOUT.toNanos() - (clock.nanos() - lastRenewalNanos);
+            long remaining = RENEWAL_TIMEOUT.toNanos() - nanosSinceRenewal();
             if (remaining <= 0) {
                 return;
             }

@@ -2,6 +2,7 @@ package registry.cli.lock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.io.InputStream;
@@ -37,24 +38,41 @@ class LockSessionTest {
         }
     }
 
+    @Test
+    void renewsOverdueSessionBeforeChildStartsOrFails() throws IOException {
+        var clock = new VirtualClock();
+        try (var line = new CommandLine();
+                var agent = connect(line);
+                var session =
+                        new LockSession(agent, "id", 0, clock, clock.nanos() - LockSession.RENEWAL_TIMEOUT.toNanos())) {
+            line.on("PUT /v1/session/renew/id", 500, "No cluster leader");
+            assertThatThrownBy(session::renewIfLate).hasMessageContaining("the session was not renewed for 9 s");
+
+            line.on("PUT /v1/session/renew/id", 200, "[]");
+            assertThatCode(session::renewIfLate).doesNotThrowAnyException();
+        }
+    }
+
+    private static AgentConnection connect(CommandLine line) {
+        var environment = Map.of("CONSUL_HTTP_ADDR", line.address());
+        var terminal = new Terminal(InputStream.nullInputStream(), System.out, System.err, environment, false, false);
+        return new AgentConnection(CommandLine.flags("lock"), terminal);
+    }
+
     /** The renewal timeout is measured from the last renewal, not from the moment the lock is acquired. */
     @Test
     void doesNotWaitWhenRenewalIsAlreadyOverdue() throws IOException {
         var clock = new VirtualClock();
         long lastRenewalNanos = clock.nanos() - LockSession.RENEWAL_TIMEOUT.toNanos();
-        try (var line = new CommandLine()) {
-            var environment = Map.of("CONSUL_HTTP_ADDR", line.address());
-            var terminal =
-                    new Terminal(InputStream.nullInputStream(), System.out, System.err, environment, false, false);
-            try (var agent = new AgentConnection(CommandLine.flags("lock"), terminal);
-                    var session = new LockSession(agent, "id", 0, clock, lastRenewalNanos)) {
-                // With the interrupt flag set, any attempt to sleep throws.
-                Thread.currentThread().interrupt();
-                try {
-                    assertThatCode(session::awaitRenewalOverdue).doesNotThrowAnyException();
-                } finally {
-                    Thread.interrupted();
-                }
+        try (var line = new CommandLine();
+                var agent = connect(line);
+                var session = new LockSession(agent, "id", 0, clock, lastRenewalNanos)) {
+            // With the interrupt flag set, any attempt to sleep throws.
+            Thread.currentThread().interrupt();
+            try {
+                assertThatCode(session::awaitRenewalOverdue).doesNotThrowAnyException();
+            } finally {
+                Thread.interrupted();
             }
         }
     }
