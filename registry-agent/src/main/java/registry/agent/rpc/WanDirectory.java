@@ -171,10 +171,15 @@ public final class WanDirectory implements Datacenters, AutoCloseable {
             unresponsive = failed;
             warningListener.run();
         }
-        datacenterByAddress.keySet().retainAll(resolved);
         discoveryDialers.keySet().stream()
                 .filter(address -> !resolved.contains(address))
                 .forEach(this::stopDiscovery);
+        // Keep the old addresses until the new ones have responded or timed out. Otherwise, a
+        // datacenter would disappear whenever its name resolves to other servers.
+        if (discoveryDialers.keySet().stream()
+                .allMatch(address -> datacenterByAddress.containsKey(address) || isSilent(address))) {
+            datacenterByAddress.keySet().retainAll(resolved);
+        }
         return config.wan().interval();
     }
 

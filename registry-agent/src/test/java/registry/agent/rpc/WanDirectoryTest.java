@@ -8,11 +8,14 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.NetworkInterface;
+import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -336,14 +339,33 @@ class WanDirectoryTest {
         Path list = directory.resolve("addresses");
         Files.writeString(list, new Site("dc2", 0, Datacenters.NONE).address());
         String settings = """
-                "retry_interval_wan": "1s", "retry_join_wan": ["127.0.0.1:unknown", "exec=cat %s"]
-                """;
-        var datacenters = closeLater(new WanDirectory(config(settings.formatted(list)), null, keys));
+                "retry_interval_wan": "1s", "retry_join_wan": ["127.0.0.1:unknown", "exec=cat %s", "%s", "127.0.0.1:%d"]
+                """.formatted(list, new Site("dc1", 0, Datacenters.NONE).address(), reservePort());
+        var datacenters = closeLater(new WanDirectory(config(settings), null, keys));
         datacenters.start();
         await().until(datacenters::names, List.of("dc2")::equals);
 
         Files.writeString(list, new Site("dc3", 0, Datacenters.NONE).address());
         await().until(datacenters::names, List.of("dc3")::equals);
+    }
+
+    @Test
+    void keepsDatacenterWhileItsNewAddressIsBeingDiscovered(@TempDir Path directory) throws Exception {
+        Path list = Files.writeString(directory.resolve("addresses"), new Site("dc2", 0, Datacenters.NONE).address());
+        String settings = "\"retry_interval_wan\": \"20s\", \"retry_join_wan\": [\"exec=cat %s\"]";
+        var datacenters = closeLater(new WanDirectory(config(settings.formatted(list)), null, keys));
+        datacenters.start();
+        await().until(datacenters::names, List.of("dc2")::equals);
+        ServerSocket silent = closeLater(new ServerSocket(0, 1, InetAddress.ofLiteral("127.0.0.1")));
+        silent.setSoTimeout(60_000);
+
+        Path next = Files.writeString(directory.resolve("next"), "127.0.0.1:" + silent.getLocalPort());
+        Files.move(next, list, StandardCopyOption.ATOMIC_MOVE);
+        // Wait for the first byte of the handshake.
+        closeLater(silent.accept()).getInputStream().skipNBytes(1);
+
+        assertThat(datacenters.names()).containsExactly("dc2");
+        assertThat(read(datacenters.in("dc2"))).isEqualTo("dc2");
     }
 
     private Site addVoter(List<Site> voters) throws IOException {
