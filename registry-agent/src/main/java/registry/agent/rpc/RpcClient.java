@@ -1,12 +1,15 @@
 package registry.agent.rpc;
 
 import java.net.InetSocketAddress;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -368,7 +371,10 @@ public class RpcClient extends RetryingServerClient {
         Candidate currentServer = candidates.get(current);
         Candidate best = currentServer != null && isUsable(currentServer, failed) ? currentServer : null;
         Candidate last = null;
-        for (Candidate server : candidates.values()) {
+        // The random order spreads the agents over servers that are equally up to date.
+        List<Candidate> shuffled = new ArrayList<>(candidates.values());
+        Collections.shuffle(shuffled, ThreadLocalRandom.current());
+        for (Candidate server : shuffled) {
             if (isUsable(server, failed) && (best == null || server.isFresherThan(best))) {
                 best = server;
             }

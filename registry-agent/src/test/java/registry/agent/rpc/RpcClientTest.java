@@ -21,6 +21,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import java.util.zip.CRC32;
 import java.util.zip.CheckedOutputStream;
 import org.junit.jupiter.api.AfterEach;
@@ -252,6 +253,26 @@ class RpcClientTest {
         completeQuery(s2, response);
         assertThat(respondingServer(response)).isEqualTo("s2");
         return elapsed;
+    }
+
+    @Test
+    void spreadsStaleReadsOfAgentsOverEquallyFreshServers() throws Exception {
+        new FakeServer("s1");
+        new FakeServer("s2");
+        List<RpcClient> clients =
+                IntStream.range(0, 24).mapToObj(i -> client("c" + i)).toList();
+        await().until(() -> clients.stream()
+                        .flatMap(client -> client.servers().stream())
+                        .filter(server -> server.isResponsive() && server.isCurrent())
+                        .count()
+                == 2L * clients.size());
+
+        var used = new ArrayList<String>();
+        for (RpcClient client : clients) {
+            used.add(respondingServer(HeldReads.startRead(client, query(0).with(Consistency.STALE))));
+        }
+
+        assertThat(used).contains("s1", "s2");
     }
 
     @Test
