@@ -193,7 +193,8 @@ final class RequestRouter {
             return new Immediate(
                     ApiResponse.text(405, "method " + method + " not allowed").with("Allow", resource.allow()));
         }
-        if (info.isWrite() && !accessRules.mayWrite(info.client)) {
+        // The permission check is a read, which registry-haproxy needs before it removes a service's last instance.
+        if (info.isWrite() && !path.equals("/v1/internal/acl/authorize") && !accessRules.mayWrite(info.client)) {
             return new Immediate(ApiResponse.text(403, "Access is restricted"));
         }
         boolean pretty = config.node().devMode() || query.has("pretty");

@@ -300,6 +300,8 @@ class LimitsTest {
             assertThat(response.status()).isEqualTo(403);
             assertThat(response.text()).isEqualTo("Access is restricted");
             assertThat(guarded.send("GET", "/v1/kv/x").status()).isEqualTo(404);
+            var permissions = guarded.send("POST", "/v1/internal/acl/authorize", new byte[] {'[', ']'});
+            assertThat(permissions.status()).isEqualTo(200);
         }
         try (var open = TestApi.start("{\"http_config\": {\"allow_write_http_from\": [\"127.0.0.0/8\"]}}")) {
             assertThat(open.send("PUT", "/v1/kv/x", new byte[] {1}).status()).isEqualTo(200);
