@@ -63,6 +63,57 @@ final class GeneratedFrontendTest extends ControllerFixture {
         }
     }
 
+    /** A request can reach the backup through the service's backend or directly. */
+    @ParameterizedTest
+    @ValueSource(strings = {"web", "web-dc2"})
+    void appliesBackendRulesOnceInBackupDatacenter(String backend) throws Exception {
+        try (var far = new BackendServer("far")) {
+            registry.put("web@dc2", "w1", "127.0.0.1", far.port());
+            start(web("""
+                    backup: dc2
+                    frontend: [use_backend %s]
+                    backend:
+                      - http-request deny unless { req.hdr(Secret) -m found }
+                      - http-request del-header Secret
+                      - http-request set-path /v2%%[path]
+                      - http-response add-header First 1
+                      - http-after-response add-header Second 2
+                    """.formatted(backend)));
+            await().until(() -> serving("web-dc2").contains(far.port()));
+
+            assertThat(httpGet(frontend, "x", "/a")).startsWith("HTTP/1.1 403");
+            await().untilAsserted(() -> {
+                try (Socket client = connect()) {
+                    assertThat(request(client, "/a", "Secret: s\r\n"))
+                            .endsWith("far")
+                            .containsOnlyOnce("first: 1")
+                            .containsOnlyOnce("second: 2");
+                }
+            });
+            assertThat(far.lastRequest()).startsWith("GET /v2/a ");
+        }
+    }
+
+    @Test
+    void keepsClientOnOneInstanceInBackupDatacenter() throws Exception {
+        try (var one = new BackendServer("one");
+                var two = new BackendServer("two")) {
+            registry.put("web@dc2", "w1", "127.0.0.1", one.port());
+            registry.put("web@dc2", "w2", "127.0.0.1", two.port());
+            start(web("backup: dc2\nbackend: [cookie SRV insert indirect dynamic, dynamic-cookie-key k]"));
+            await().until(() -> httpGet(frontend, "x", "/").endsWith("two"));
+            String first = await().until(() -> httpGet(frontend, "x", "/"), response -> response.endsWith("one"));
+            assertThat(first).containsPattern("set-cookie: SRV-backup=\\w");
+
+            String cookie = first.replaceFirst("(?s).*(SRV-backup=\\w+).*", "Cookie: $1\r\n");
+            try (Socket client = connect()) {
+                for (int i = 0; i < 4; i++) {
+                    assertThat(request(client, "/", cookie)).endsWith("one");
+                }
+            }
+        }
+    }
+
     @Test
     void closesIdleClientsAtAReloadWhenTheUserHasAddedLines() throws Exception {
         try (var one = new BackendServer("one")) {

@@ -20,7 +20,8 @@ import registry.api.json.Json;
 
 /**
  * A fake agent that supports blocking queries on {@code /v1/health/service} and {@code /v1/catalog/services}. It uses
- * the same port after a restart.
+ * the same port after a restart. All datacenters have the same instances, except those of a service named
+ * {@code SERVICE@DATACENTER}.
  */
 public final class StubRegistry implements AutoCloseable {
     private final Map<String, Map<String, String>> services = new HashMap<>();
@@ -174,6 +175,8 @@ public final class StubRegistry implements AutoCloseable {
         long responseIndex;
         synchronized (this) {
             requests++;
+            String remote = service + "@" + query.get("dc");
+            service = services.containsKey(remote) ? remote : service;
             long minIndex = Long.parseLong(query.getOrDefault("index", "0"));
             long deadline = System.nanoTime()
                     + GoDuration.parse(query.getOrDefault("wait", "5m")).toNanos();

@@ -12,6 +12,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +54,12 @@ public final class ConfigRenderer {
     static final int BACKUP_ID = RESERVE_ID + 1;
 
     private static final String FRONTENDS = "@frontends";
+
+    /** An HTTP rule, except those whose effect does not cross the socket to a backup. */
+    private static final Pattern MESSAGE_RULE = Pattern.compile(
+            "\\s*(http-request|http-response|http-after-response)\\s++(?!set-timeout|set-var|disable-l7-retry).*");
+
+    private static final Pattern INSERTED_COOKIE = Pattern.compile("^\\s*cookie\\s+\\S+(?=.*\\sinsert\\b)");
 
     /** The template that is used if none is configured. */
     private static final ConfigTemplate DEFAULT_TEMPLATE =
@@ -305,13 +313,17 @@ public final class ConfigRenderer {
             out.section("defaults");
         }
         for (String key : standbys) {
-            out.section("frontend " + key + ":standby");
+            out.section("frontend " + standbyFrontend(key));
             out.add(ConfigLines.mode(section(service(key)).isHttp() ? Mode.HTTP : Mode.TCP));
             out.add(global.internalBind(key) + " accept-proxy");
             // The frontend that accepted the client's connection enforces the real timeout.
             out.add("timeout client 24d");
             out.add("default_backend " + key);
         }
+    }
+
+    private static String standbyFrontend(String key) {
+        return key + ":standby";
     }
 
     private static void backendHeader(ConfigLines out, ServiceConfig service) {
@@ -336,9 +348,33 @@ public final class ConfigRenderer {
             // attempts are retried for any method.
             rules.add("http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE PUT DELETE }");
         }
-        out.addWithRules(service.backend(), rules);
+        out.addWithRules(isBackupDatacenter(service) ? backupDatacenterLines(service) : service.backend(), rules);
         frontends.renderForwarding(out, service.key());
         servers(out, service);
+    }
+
+    private boolean isBackupDatacenter(ServiceConfig service) {
+        return services.values().stream()
+                .map(ServiceConfig::failover)
+                .anyMatch(failover -> service.key().equals(failover.standby())
+                        && !service.key().equals(failover.backup()));
+    }
+
+    /**
+     * Adapts the user's lines that a backup datacenter shares with its service, whose backend a request passes first.
+     * That backend has already applied the rules, and it would remove a persistence cookie with the same name.
+     */
+    private static List<String> backupDatacenterLines(ServiceConfig service) {
+        List<String> lines = new ArrayList<>();
+        Set<String> skippedRuleSets = new HashSet<>();
+        for (String line : service.backend()) {
+            Matcher rule = MESSAGE_RULE.matcher(line);
+            if (rule.matches() && skippedRuleSets.add(rule.group(1))) {
+                lines.add("%s allow if { fe_name %s }".formatted(rule.group(1), standbyFrontend(service.key())));
+            }
+            lines.add(INSERTED_COOKIE.matcher(line).replaceFirst("$0-backup"));
+        }
+        return lines;
     }
 
     private void servers(ConfigLines out, ServiceConfig service) {

@@ -179,6 +179,19 @@ class ConfigRendererTest {
     }
 
     @Test
+    void repeatsOnlyRulesWhoseEffectDoesNotReachBackupDatacenter() {
+        ControllerConfig config = config("""
+                  web: {bind: ':80', backup: dc2, backend: [http-request set-timeout server 1h, http-request deny]}
+                  near: {bind: ':81', backup: spare}
+                  spare: {backend: [http-request deny]}
+                """);
+
+        assertThat(Rendering.render(new ConfigRenderer(config), 1, Map.of()))
+                .containsOnlyOnce("http-request allow")
+                .containsSubsequence("\nbackend web-dc2\n", "set-timeout", "http-request allow", "http-request deny");
+    }
+
+    @Test
     void versionDependsOnlyOnStructure() {
         var renderer = new ConfigRenderer(config("  web: {bind: ':80'}\n"));
         long version = renderer.structure(Map.of("web", 8)).version();
