@@ -153,7 +153,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         this.shutdown = shutdown;
         configWatcher = config.process().autoReloadConfig()
                 ? new ConfigWatcher(
-                        sources.paths(),
+                        sources,
                         config.tlsFiles(),
                         Clock.PLATFORM,
                         () -> reloadAndLog("configuration files changed, reloading"))

@@ -9,7 +9,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
 import registry.common.tls.TlsFiles;
@@ -23,6 +22,7 @@ public final class ConfigWatcher implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofSeconds(1);
 
     private final List<String> paths;
+    private final SourceReader reader;
     private final Runnable onChange;
     private final Loop loop;
     private volatile List<TlsFiles> tlsFiles;
@@ -33,8 +33,9 @@ public final class ConfigWatcher implements AutoCloseable {
      * Creates a watcher and records the current state of the files. Changes made between this call and {@link #start}
      * are also reported.
      */
-    public ConfigWatcher(List<String> paths, List<TlsFiles> tlsFiles, Clock clock, Runnable onChange) {
-        this.paths = List.copyOf(paths);
+    public ConfigWatcher(ConfigSources sources, List<TlsFiles> tlsFiles, Clock clock, Runnable onChange) {
+        this.paths = sources.paths();
+        this.reader = new SourceReader(sources.format(), _ -> {});
         this.tlsFiles = List.copyOf(tlsFiles);
         this.onChange = onChange;
         loop = new Loop("config-watcher", clock, _ -> poll());
@@ -69,14 +70,9 @@ public final class ConfigWatcher implements AutoCloseable {
         var state = new TreeMap<String, String>();
         for (String text : paths) {
             try {
-                Path path = Path.of(text);
-                add(state, path);
-                if (Files.isDirectory(path)) {
-                    try (Stream<Path> entries = Files.list(path)) {
-                        entries.forEach(entry -> add(state, entry));
-                    }
-                }
-            } catch (IOException | UncheckedIOException | InvalidPathException e) {
+                // Watch only the files that a reload reads. A log file would change with every reload.
+                reader.files(text).forEach(file -> add(state, Path.of(file)));
+            } catch (ConfigException | UncheckedIOException | InvalidPathException e) {
                 state.put(text, e.toString());
             }
         }

@@ -37,7 +37,8 @@ class ConfigWatcherTest {
         }
         Files.createSymbolicLink(directory.resolve("..data"), Path.of("..one"));
         Files.createSymbolicLink(directory.resolve("web.json"), Path.of("..data/web.json"));
-        watcher = new ConfigWatcher(List.of(directory.toString()), List.of(), clock, () -> changes++);
+        ConfigSources sources = ConfigSources.files(List.of(directory.toString()), "");
+        watcher = new ConfigWatcher(sources, List.of(), clock, () -> changes++);
     }
 
     @Test
@@ -57,6 +58,14 @@ class ConfigWatcherTest {
         assertOneChangeReported();
         Files.delete(file);
         assertOneChangeReported();
+    }
+
+    @Test
+    void ignoresLogFileInConfigurationDirectory() throws Exception {
+        watcher.start();
+        Files.writeString(directory.resolve("consul.log"), "reloaded configuration");
+        clock.advance(Duration.ofSeconds(10));
+        assertThat(changes).isZero();
     }
 
     @Test
