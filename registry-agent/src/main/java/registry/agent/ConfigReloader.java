@@ -22,6 +22,7 @@ import registry.agent.log.AgentLog;
 import registry.agent.watch.WatchRunner;
 import registry.api.ApiException;
 import registry.common.os.DiskIo;
+import registry.common.os.DurableFiles;
 import registry.rpc.transport.TransportTls;
 
 /**
@@ -49,8 +50,8 @@ record ConfigReloader(
     /**
      * Reloads the configuration, and returns the changed keys that require a restart.
      *
-     * @throws ApiException if the new configuration is invalid, in which case it is not applied; or if the TLS files
-     *     cannot be loaded, in which case all other settings are applied
+     * @throws ApiException if the new configuration is invalid, in which case it is not applied; if the persisted
+     *     tokens cannot be read; or if the TLS files cannot be loaded, in which case all other settings are applied
      */
     List<String> run() {
         LoadedConfig reloaded;
@@ -76,7 +77,7 @@ record ConfigReloader(
                     "some configuration changes need a restart to take effect: keys={}", String.join(",", restartKeys));
         }
         local.reload(next.definitions());
-        data.tokens.reload(next.acl().tokens());
+        reloadTokens(next);
         reloadWatches(reloaded);
         local.updateNode(next.catalogNode(data.node.id()));
         local.discardCheckOutput(next.checks().discardOutput());
@@ -86,6 +87,18 @@ record ConfigReloader(
         reloadTls(next);
         log.info("reloaded configuration");
         return restartKeys;
+    }
+
+    private void reloadTokens(AgentConfig next) {
+        try {
+            data.tokens.reload(next.acl().tokens());
+        } catch (IOException e) {
+            throw new ApiException(
+                    ApiException.Kind.INTERNAL,
+                    "failed to read acl-tokens.json in data_dir, so only services and checks were reloaded: "
+                            + DurableFiles.explain(e),
+                    e);
+        }
     }
 
     private void reloadTls(AgentConfig next) {

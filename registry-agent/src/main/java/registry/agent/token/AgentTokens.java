@@ -56,8 +56,8 @@ public final class AgentTokens {
         this.aclMarker = dataDir.resolve(ACL_MARKER_FILE);
         this.config = config;
         this.nodeSecret = nodeSecret(dataDir.resolve(NODE_SECRET_FILE));
-        if (config.persist() && Files.exists(file)) {
-            read();
+        if (config.persist()) {
+            overrides = read(config);
         }
     }
 
@@ -75,14 +75,17 @@ public final class AgentTokens {
         return generated;
     }
 
-    private void read() throws IOException {
+    private Map<AgentTokenType, String> read(Config settings) throws IOException {
+        if (!Files.exists(file)) {
+            return Map.of();
+        }
         JsonNode stored = Json.mapper().readTree(Files.readAllBytes(file));
         var loaded = new EnumMap<AgentTokenType, String>(AgentTokenType.class);
         for (Map.Entry<String, JsonNode> field : stored.properties()) {
             String secret = field.getValue().asText();
             AgentTokenType.of(field.getKey()).filter(type -> !secret.isEmpty()).ifPresent(type -> {
                 loaded.put(type, secret);
-                if (!config.secrets().getOrDefault(type, "").isEmpty()) {
+                if (!settings.secrets().getOrDefault(type, "").isEmpty()) {
                     log.warn(
                             "token set through the HTTP API overrides the token in the configuration; to remove the "
                                     + "override, set an empty token through the API: type={}",
@@ -90,7 +93,7 @@ public final class AgentTokens {
                 }
             });
         }
-        overrides = Map.copyOf(loaded);
+        return Map.copyOf(loaded);
     }
 
     /** Returns whether the servers have ACLs enabled, as last recorded by this agent. */
@@ -166,10 +169,16 @@ public final class AgentTokens {
         DurableFiles.replace(file, Json.writePretty(byName));
     }
 
-    /** Applies the settings of a reloaded configuration. */
-    public synchronized void reload(Config next) {
+    /**
+     * Applies the settings of a reloaded configuration, and loads the persisted tokens if it turns persistence on.
+     *
+     * @throws IOException if the persisted tokens cannot be read, in which case nothing is changed
+     */
+    public synchronized void reload(Config next) throws IOException {
         if (!next.persist()) {
             overrides = Map.of();
+        } else if (!config.persist()) {
+            overrides = DiskIo.call(() -> read(next));
         }
         config = next;
     }

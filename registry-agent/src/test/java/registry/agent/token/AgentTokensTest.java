@@ -76,6 +76,24 @@ final class AgentTokensTest {
         assertThat(new AgentTokens(dir, config).secret(AgentTokenType.AGENT)).hasValue("file");
     }
 
+    @Test
+    void loadsStoredTokensWhenReloadEnablesPersistence() throws IOException {
+        new AgentTokens(dir, persisted(Map.of())).set(AgentTokenType.AGENT, "stored");
+        var tokens = new AgentTokens(dir, new AgentTokens.Config(Map.of(), false));
+        tokens.set(AgentTokenType.DEFAULT, "temporary");
+
+        tokens.reload(persisted(Map.of()));
+
+        assertThat(tokens.secret(AgentTokenType.AGENT)).hasValue("stored");
+        assertThat(tokens.secret(AgentTokenType.DEFAULT)).isEmpty();
+
+        tokens.set(AgentTokenType.DNS, "new");
+        tokens.reload(persisted(Map.of()));
+        assertThat(tokens.secret(AgentTokenType.DNS)).hasValue("new");
+        assertThat(new AgentTokens(dir, persisted(Map.of())).secret(AgentTokenType.AGENT))
+                .hasValue("stored");
+    }
+
     private static AgentTokens.Config persisted(Map<AgentTokenType, String> secrets) {
         return new AgentTokens.Config(secrets, true);
     }
