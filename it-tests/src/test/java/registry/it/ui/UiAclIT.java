@@ -100,6 +100,19 @@ final class UiAclIT {
     }
 
     @Test
+    void showsErrorWhenCreatingEmptyKeyIsDenied() throws Exception {
+        String secret = "3b1c9d52-7a40-4e8f-9c16-5d2e8f70a4b3";
+        agent.putJson("/v1/acl/token", """
+                {"SecretID": "%s", "Policies": [{"Name": "builtin/global-read-only"}]}
+                """.formatted(secret));
+        open(secret, "#/key/folder/");
+
+        browser.click("button", "Save");
+
+        browser.awaitText("[role=alert]", "Permission denied");
+    }
+
+    @Test
     void keepsSignInAcrossReloadWithoutStoringTokenInPlainText() {
         open("", "#/");
         browser.fill("[name=token]", MANAGEMENT_TOKEN);

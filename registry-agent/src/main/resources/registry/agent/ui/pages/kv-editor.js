@@ -109,7 +109,7 @@ function Editor({name, pair, stored, size}) {
             ${hasConflict
                 ? html`<${Conflict} stored=${pair && stored} onDiscard=${() => rebase(stored)}
                     onKeep=${() => rebase(text)}/>`
-                : html`<${ErrorNotice} message=${isEdited && error}/>`}
+                : html`<${ErrorNotice} message=${(isEdited || !pair) && error}/>`}
             ${!config.readOnly && html`
                 <div class="actions">
                     <button class="primary"
