@@ -184,6 +184,14 @@ class DispatcherTest {
         assertThat(response.status()).isEqualTo(200);
     }
 
+    /** Some clients, such as Python's {@code http.client}, send the path without escaping it. */
+    @Test
+    void treatsUnescapedNumberSignAsPartOfKey() throws IOException {
+        assertThat(api.send("PUT", "/v1/kv/a#b", new byte[] {1}).status()).isEqualTo(200);
+        assertThat(api.send("GET", "/v1/kv/a").status()).isEqualTo(404);
+        assertThat(api.send("GET", "/v1/kv/a#b?raw").body()).containsExactly(1);
+    }
+
     @Test
     void rejectsRequestWithoutHostHeader() throws IOException {
         try (Wire wire = api.wire()) {

@@ -70,7 +70,8 @@ final class Http1Connections extends HttpConnectionFactory {
                 @Override
                 public void startRequest(String method, String uri, HttpVersion version) {
                     fields = 0;
-                    super.startRequest(method, uri, version);
+                    // A request has no fragment. Jetty would drop "#" and the rest, and so select another key.
+                    super.startRequest(method, uri.replace("#", "%23"), version);
                 }
 
                 @Override
