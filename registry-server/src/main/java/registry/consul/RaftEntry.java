@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.WireFormat;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessagePackException;
@@ -21,6 +22,9 @@ record RaftEntry(
         byte[] data,
         @Nullable Chunk chunk) {
     static final int COMMAND = 0;
+
+    /** The start of the {@code Extensions} of a checkpoint, which {@code raft_logstore.verification} appends. */
+    private static final long CHECKPOINT_MAGIC = 0x03a59203d6f9d1afL;
 
     /**
      * The position of a chunk within its command. Consul splits a command that is larger than 512 KiB into chunks, and
@@ -61,11 +65,13 @@ record RaftEntry(
             throw new IOException("an entry of Consul's Raft log is not valid MessagePack", e);
         }
         byte[] extensions = MsgpackDecoder.bytesOf(entry.path("Extensions"));
+        boolean isCheckpoint =
+                extensions.length >= Long.BYTES && ByteBuffer.wrap(extensions).getLong() == CHECKPOINT_MAGIC;
         return new RaftEntry(
                 entry.path("Index").longValue(),
                 entry.path("Term").longValue(),
                 entry.path("Type").intValue(),
                 MsgpackDecoder.bytesOf(entry.path("Data")),
-                extensions.length == 0 ? null : Chunk.of(extensions));
+                extensions.length == 0 || isCheckpoint ? null : Chunk.of(extensions));
     }
 }

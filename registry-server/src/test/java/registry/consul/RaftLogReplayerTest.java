@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.time.Instant;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -88,6 +89,21 @@ class RaftLogReplayerTest {
                 .extracting(imported -> imported.output() + imported.notes())
                 .containsExactly("\uFFFDx");
         assertThat(skipped).isEmpty();
+    }
+
+    /** With raft_logstore.verification, Consul's leader appends a checkpoint at each interval. */
+    @Test
+    void skipsCheckpointOfLogVerification() throws IOException {
+        byte[] command = HexFormat.of().parseHex("a9c0");
+        byte[] extensions = HexFormat.of().parseHex("03a59203d6f9d1af" + "01".repeat(16));
+        MessageBufferPacker packer = MessagePack.newDefaultBufferPacker();
+        ConsulExport.pack(packer, Map.of("Index", 1, "Data", command, "Extensions", extensions));
+
+        RaftEntry entry = RaftEntry.of(packer.toByteArray());
+        replayer.accept(entry.index(), entry.data());
+
+        assertThat(entry.chunk()).isNull();
+        assertThat(skipped).containsOnlyKeys("rows of type Unknown(41)");
     }
 
     /** A restore keeps the time between the state's time and each deadline. */
