@@ -39,11 +39,11 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
                     field.getKey(),
                     field.getValue().valueStream().map(JsonNode::asText).toList());
         }
-        String method = config.path("method").asText("POST");
+        String method = setting("method", "POST");
         String body = new String(Json.write(result), StandardCharsets.UTF_8);
         boolean skipVerify = config.path("tls_skip_verify").asBoolean(false);
         var tls = new OutboundTls.Options(skipVerify ? ClientTls.INSECURE : ClientTls.DEFAULT, "");
-        Duration timeout = GoDuration.parse(config.path("timeout").asText("10s"));
+        Duration timeout = GoDuration.parse(setting("timeout", "10s"));
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
         for (int followed = 0; followed <= MAX_REDIRECTS; followed++) {
             Response response = send(new OutboundRequest(url, method, header, body, tls, deadlineNanos, 0));
@@ -62,6 +62,12 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
             }
         }
         throw new IOException("%s redirected more than %d times".formatted(redacted(url), MAX_REDIRECTS));
+    }
+
+    /** As in Consul, an empty value selects the default. */
+    private String setting(String name, String defaultValue) {
+        String value = config.path(name).asText("");
+        return value.isEmpty() ? defaultValue : value;
     }
 
     private static Response send(OutboundRequest request) throws IOException, InterruptedException {

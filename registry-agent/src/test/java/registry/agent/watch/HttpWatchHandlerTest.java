@@ -115,6 +115,15 @@ class HttpWatchHandlerTest {
     }
 
     @Test
+    void emptyMethodAndTimeoutSelectDefaults() throws Exception {
+        config.put("method", "").put("timeout", "");
+
+        deliver("http://127.0.0.1:PLAIN/");
+
+        assertThat(deliveries).singleElement().asString().startsWith("POST ");
+    }
+
+    @Test
     void errorOmitsMalformedHeader() {
         config.withArray("/header/X-Key: SECRET").add("");
 
