@@ -285,6 +285,7 @@ public final class ConfigReader {
                                 + "\"");
             }
             checkBinds(owners, path, service.listener().bind());
+            checkBackupName(path, service);
             validateSplit(path, service.balancing().split());
             service.routes().forEach(route -> checkRoute(path, service, route, frontendKeys, owners));
         }
@@ -333,13 +334,25 @@ public final class ConfigReader {
             document.addError(
                     path + ".host", "expected {name} in host or path, as in \"{name}.example.org\" or \"/api/{name}\"");
         }
-        validateSplit(
-                path, rule.services("name", Set.of()).getFirst().balancing().split());
+        ServiceConfig example = rule.services("name", Set.of()).getFirst();
+        checkBackupName(path, example);
+        validateSplit(path, example.balancing().split());
         checkUnique(
                 owners,
                 path,
                 "in frontend %s with tag \"%s\", route".formatted(rule.frontend(), rule.tag()),
                 rule.route(PublishRule.PLACEHOLDER).keys());
+    }
+
+    /** The server that leads to a backup has the backup's name, so it must not look like a slot. */
+    private void checkBackupName(String path, ServiceConfig service) {
+        String backup = service.failover().backup();
+        if (backup != null && backup.matches("srv[0-9]{1,5}")) {
+            document.addError(
+                    path + ".backup",
+                    "\"%s\" is reserved for a server slot; define the backup under another key in services"
+                            .formatted(backup));
+        }
     }
 
     private void validateSplit(String path, List<Subset> split) {

@@ -101,6 +101,8 @@ class ConfigReaderTest {
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org'}, {tag: t, frontend: f, host: '{name}.ORG'}]} | publish[1]: in frontend f with tag "t", route "{name}.org/" is already used by publish[0]
                     services: {web: {bind: ':80', filter: ''}}     | services.web.filter: expected a filter like '"canary" not in Service.Tags', found ""
                     services: {a: {bind: ':80', backup: b}, b: {backup: c}, c: {backup: b}} | services.a.backup: backup services form a cycle that includes
+                    services: {a: {bind: ':80', backup: srv20}, srv20: {}} | services.a.backup: "srv20" is reserved for a server slot
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', backup: srv01}]} | publish[0].backup: "srv01" is reserved for a server slot
                     services: {a: {bind: ':80', backup: a}}        | services.a.backup: backup services form a cycle that includes a
                     services: {web: {bind: ':80', meta: {a: 1}}}   | services.web.meta.a: expected a string without control characters, found 1
                     services: {web: {bind: ':80', route: {frontend: f, hosts: 'a b'}}} | services.web.route.hosts: expected a host like "a.example.org" or "*.example.org", found "a b"
