@@ -295,7 +295,9 @@ final class Planner {
                             && !loaded.routes().equals(RouteMaps.of(renderer.config())));
         }
         List<String> entryPoints = service.entryPoints();
-        return renderer.config().frontends().stream()
+        // HAProxy may have the backend as a section with the user's own servers.
+        return seen.worker().allServers().containsKey(service.key())
+                || renderer.config().frontends().stream()
                         .anyMatch(frontend -> service.key().equals(frontend.defaultService()))
                 || loaded.services().stream().anyMatch(old -> !Collections.disjoint(old.entryPoints(), entryPoints));
     }
@@ -335,9 +337,13 @@ final class Planner {
         return held == null ? view : held.withKey(key);
     }
 
+    /** Returns a backend's slots. A section that the user wrote has none, even if its servers have such names. */
     private List<Slot> slots(String key) {
         Worker worker = seen.lastKnown();
-        return worker == null ? List.of() : worker.slots(key);
+        if (worker == null || worker.version() == 0) {
+            return List.of();
+        }
+        return loaded == null || loaded.backends().containsKey(key) ? worker.slots(key) : List.of();
     }
 
     private static Map<Integer, DesiredServer> inService(List<Slot> slots) {

@@ -31,6 +31,7 @@ import registry.haproxy.catalog.HealthResponse;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.reload.HaproxyProbe;
+import registry.haproxy.render.ConfigFile;
 import registry.haproxy.render.ConfigRenderer;
 import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.status.StatusBoard;
@@ -52,6 +53,7 @@ class ReconcilerTest {
         Files.createDirectory(directory.resolve("run"));
         Files.createDirectory(directory.resolve("data"));
         config = parseConfig("");
+        haproxy.reply("get var proc.cfgver", "proc.cfgver: type=sint value=<1>");
         desired = new DesiredState(directory.resolve("last-good.json"), clock);
         status = new StatusBoard(directory);
         reconciler = new Reconciler(
@@ -292,6 +294,75 @@ class ReconcilerTest {
         assertThat(haproxy.changes()).isEmpty();
     }
 
+    /** Makes HAProxy report a configuration that the controller did not generate. */
+    private void reportUserConfiguration() {
+        haproxy.reply("get var proc.cfgver", "Variable not found.");
+    }
+
+    @Test
+    void takeoverIgnoresUserDefinedServersThatAreNamedLikeSlots() {
+        reportUserConfiguration();
+        haproxy.reply(
+                "show servers state",
+                RecordingRuntimeApi.HEADER
+                        + "3 a 101 srv1 10.0.0.1 2 0 1 9 80 6 0 6\n3 a 102 srv2 10.0.0.9 2 0 1 9 80 6 0 6\n");
+        setInstances("a", 1);
+        setInstances("b");
+        clock.advance(Duration.ofSeconds(1));
+
+        assertThat(haproxy.changes()).isEmpty();
+        assertThat(directory.resolve("haproxy.cfg")).content().contains("server srv1 10.0.0.1:80 id 1 ");
+    }
+
+    /** The edit puts a section under the controller's management. The section's name is in the first column. */
+    @ParameterizedTest
+    @CsvSource({"c, own, true", "c, srv1, true", "other, own, false"})
+    void sectionKeepsItsOwnServersUntilQuerySucceeds(String section, String server, boolean waits) throws IOException {
+        reportLoadedConfiguration();
+        observeServer(
+                "3 a 1 srv1 10.0.0.1 2 0 1 9 80 6 0 6\n5 %s 1 %s 10.0.0.9 2 0 1 9 80 6 0 6".formatted(section, server));
+        setInstances("a", 1);
+        setInstances("b");
+        reconcile();
+        config = parseConfig("  c: {}");
+        reconciler.updateConfig(config);
+        clock.advance(Duration.ofSeconds(5));
+        String generated = "backend c\n";
+        assertThat(readConfigFile().contains(generated)).isEqualTo(!waits);
+
+        setInstances("c", 2);
+        clock.advance(Duration.ofSeconds(1));
+        assertThat(readConfigFile()).contains(generated, "10.0.0.2:80");
+        assertThat(haproxy.changes()).isEmpty();
+    }
+
+    @Test
+    void ignoresUserDefinedServersThatReplaceSlotsOfRemovedService() throws IOException {
+        config = parseConfig("  c: {}");
+        reconciler.updateConfig(config);
+        haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
+        List.of("a", "b", "c").forEach(this::setInstances);
+        reloadManually();
+        reconcile();
+
+        reconciler.updateConfig(parseConfig(""));
+        reloadManually();
+        observeServer("5 c 1 srv1 10.0.0.9 2 0 1 9 80 6 0 6");
+
+        assertThat(haproxy.changes()).isEmpty();
+    }
+
+    /** Waits for the file, and makes HAProxy report its version to the next pass. */
+    private void reloadManually() throws IOException {
+        clock.advance(Duration.ofSeconds(5));
+        long version = new ConfigFile(config.haproxy()).version();
+        haproxy.reply("get var proc.cfgver", "proc.cfgver: type=sint value=<" + version + ">");
+    }
+
+    private String readConfigFile() throws IOException {
+        return Files.readString(directory.resolve("haproxy.cfg"));
+    }
+
     /**
      * HAProxy cannot start without the directory of its socket. On Red Hat, for example, /run/haproxy does not exist by
      * default.
@@ -333,6 +404,7 @@ class ReconcilerTest {
 
     @Test
     void keepsBackupWhenNewConfigurationNeverLoads() throws IOException {
+        reportUserConfiguration();
         String good = "# set-var proc.cfgver int(0)\n";
         Files.writeString(directory.resolve("haproxy.cfg"), good);
         haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
@@ -358,6 +430,7 @@ class ReconcilerTest {
 
     @Test
     void writesFileAndRequestsManualReloadWithoutMaster() throws Exception {
+        reportUserConfiguration();
         byte[] original = "# für alle\n".getBytes(StandardCharsets.ISO_8859_1);
         Path file = Files.write(directory.resolve("haproxy.cfg"), original);
         // The rewritten file must keep these permissions, because HAProxy may run as a different user.
