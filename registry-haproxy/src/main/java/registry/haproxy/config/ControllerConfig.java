@@ -62,6 +62,13 @@ public record ControllerConfig(
                 file, agents, dataDir, listen, haproxy, frontends, publish, services, unpublishedServices, awaits);
     }
 
+    /** Returns whether a backend was generated for the backup datacenter of another service. */
+    public boolean isBackupDatacenter(String key) {
+        return services.stream()
+                .map(ServiceConfig::failover)
+                .anyMatch(each -> key.equals(each.standby()) && !key.equals(each.backup()));
+    }
+
     /** Returns the keys whose values differ in {@code other} and require a restart to take effect. */
     public List<String> changedStartupKeys(ControllerConfig other) {
         Map<String, @Nullable Object> otherSettings = other.startupSettings();

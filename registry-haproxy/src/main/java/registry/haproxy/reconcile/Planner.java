@@ -273,12 +273,8 @@ final class Planner {
         }
     }
 
-    /** Returns whether a backend was generated for the backup datacenter of another service. */
     private boolean isBackupDatacenter(View view) {
-        String key = view.service().key();
-        return renderer.config().services().stream()
-                .map(ServiceConfig::failover)
-                .anyMatch(each -> key.equals(each.standby()) && !key.equals(each.backup()));
+        return renderer.config().isBackupDatacenter(view.service().key());
     }
 
     /** Returns whether an edit may give a backend requests for which other servers run now. */

@@ -452,7 +452,11 @@ public final class PublishedServices implements Runnable {
     public static ControllerConfig withPublished(
             ControllerConfig baseConfig, Collection<Match> listed, Map<Match, String> rejected) {
         List<ServiceConfig> services = new ArrayList<>(baseConfig.services());
-        Set<String> keys = services.stream().map(ServiceConfig::key).collect(Collectors.toSet());
+        // A backup datacenter's backend skips its rules during a failover, so no other service may fail over to it.
+        Set<String> keys = services.stream()
+                .map(ServiceConfig::key)
+                .filter(key -> !baseConfig.isBackupDatacenter(key))
+                .collect(Collectors.toSet());
         var owners = new RouteOwners(baseConfig.services());
         Set<String> errors = new LinkedHashSet<>();
         for (PublishRule rule : baseConfig.publish()) {

@@ -348,28 +348,27 @@ public final class ConfigRenderer {
             // attempts are retried for any method.
             rules.add("http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE PUT DELETE }");
         }
-        out.addWithRules(isBackupDatacenter(service) ? backupDatacenterLines(service) : service.backend(), rules);
+        out.addWithRules(
+                config.isBackupDatacenter(service.key()) ? backupDatacenterLines(service) : service.backend(), rules);
         frontends.renderForwarding(out, service.key());
         servers(out, service);
-    }
-
-    private boolean isBackupDatacenter(ServiceConfig service) {
-        return services.values().stream()
-                .map(ServiceConfig::failover)
-                .anyMatch(failover -> service.key().equals(failover.standby())
-                        && !service.key().equals(failover.backup()));
     }
 
     /**
      * Adapts the user's lines that a backup datacenter shares with its service, whose backend a request passes first.
      * That backend has already applied the rules, and it would remove a persistence cookie with the same name.
      */
-    private static List<String> backupDatacenterLines(ServiceConfig service) {
+    private List<String> backupDatacenterLines(ServiceConfig service) {
         List<String> lines = new ArrayList<>();
         Set<String> skippedRuleSets = new HashSet<>();
+        // "allow" would also skip a rule that follows @backend in the template, which no other backend has applied.
+        Set<String> templateKeywords = section(service).declared().stream()
+                .dropWhile(line -> !line.equals(BackendSection.SERVERS))
+                .map(line -> line.split(" ", 2)[0])
+                .collect(Collectors.toSet());
         for (String line : service.backend()) {
             Matcher rule = MESSAGE_RULE.matcher(line);
-            if (rule.matches() && skippedRuleSets.add(rule.group(1))) {
+            if (rule.matches() && !templateKeywords.contains(rule.group(1)) && skippedRuleSets.add(rule.group(1))) {
                 lines.add("%s allow if { fe_name %s }".formatted(rule.group(1), standbyFrontend(service.key())));
             }
             lines.add(INSERTED_COOKIE.matcher(line).replaceFirst("$0-backup"));

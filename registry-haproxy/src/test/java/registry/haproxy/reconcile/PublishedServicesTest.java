@@ -297,6 +297,25 @@ class PublishedServicesTest {
         assertThat(services).hasSize(3);
     }
 
+    /** The backend of a backup datacenter relies on its own service's backend to apply the access rules. */
+    @Test
+    void ruleCannotUseBackupDatacenterOfAnotherService() {
+        ControllerConfig base = ConfigReader.parse(directory.resolve("in.yaml"), """
+                frontends: {web: {bind: ":80"}}
+                services: {admin: {backup: dc2, backend: [http-request deny]}}
+                publish:
+                  - {tag: a, frontend: web, host: "{name}.org", backup: admin}
+                  - {tag: b, frontend: web, host: "{name}.test", backup: admin-dc2}
+                """);
+        var listed = base.publish().stream()
+                .map(rule -> new PublishedServices.Match(rule.name(), "shop"))
+                .toList();
+
+        assertThat(PublishedServices.withPublished(base, listed, Map.of()).services())
+                .extracting(service -> service.failover().standby())
+                .containsOnlyOnce("admin", "admin-dc2");
+    }
+
     @Test
     void rejectsServiceWhoseHostIsInUse() {
         Map<String, Set<String>> listed = new LinkedHashMap<>();

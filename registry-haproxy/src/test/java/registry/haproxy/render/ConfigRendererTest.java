@@ -191,6 +191,20 @@ class ConfigRendererTest {
                 .containsSubsequence("\nbackend web-dc2\n", "set-timeout", "http-request allow", "http-request deny");
     }
 
+    @ParameterizedTest
+    @CsvSource({"http-request deny if METH_POST, false", "http-response deny, true", "timeout server 1h, true"})
+    void skipsNoRuleThatTemplateAddsToBackupDatacenter(String line, boolean skipsRequestRules) throws IOException {
+        Files.writeString(directory.resolve("t"), "@backend web-dc2\n  " + line);
+        ControllerConfig config = ConfigReader.parse(directory.resolve("in.yaml"), """
+                haproxy: {config: haproxy.cfg, template: t}
+                services: {web: {backup: dc2, backend: [http-request del-header A]}}
+                """);
+
+        String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
+
+        assertThat(text.contains("http-request allow")).as(text).isEqualTo(skipsRequestRules);
+    }
+
     @Test
     void versionDependsOnlyOnStructure() {
         var renderer = new ConfigRenderer(config("  web: {bind: ':80'}\n"));
