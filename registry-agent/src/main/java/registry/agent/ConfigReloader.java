@@ -95,7 +95,7 @@ record ConfigReloader(
         } catch (IOException e) {
             throw new ApiException(
                     ApiException.Kind.INTERNAL,
-                    "failed to read acl-tokens.json in data_dir, so only services and checks were reloaded: "
+                    "failed to read the persisted tokens, so only services and checks were reloaded: "
                             + DurableFiles.explain(e),
                     e);
         }

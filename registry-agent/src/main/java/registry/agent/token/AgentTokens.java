@@ -1,5 +1,6 @@
 package registry.agent.token;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -79,7 +80,13 @@ public final class AgentTokens {
         if (!Files.exists(file)) {
             return Map.of();
         }
-        JsonNode stored = Json.mapper().readTree(Files.readAllBytes(file));
+        JsonNode stored;
+        try {
+            stored = Json.mapper().readTree(Files.readAllBytes(file));
+        } catch (JsonProcessingException malformed) {
+            // The parser's message can quote a secret.
+            throw new IOException(file + ": expected a JSON object with tokens in double quotes");
+        }
         var loaded = new EnumMap<AgentTokenType, String>(AgentTokenType.class);
         for (Map.Entry<String, JsonNode> field : stored.properties()) {
             String secret = field.getValue().asText();

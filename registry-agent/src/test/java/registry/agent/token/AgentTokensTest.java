@@ -1,6 +1,7 @@
 package registry.agent.token;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -92,6 +93,17 @@ final class AgentTokensTest {
         assertThat(tokens.secret(AgentTokenType.DNS)).hasValue("new");
         assertThat(new AgentTokens(dir, persisted(Map.of())).secret(AgentTokenType.AGENT))
                 .hasValue("stored");
+    }
+
+    @Test
+    void errorForMalformedFileDoesNotQuoteSecret() throws IOException {
+        Files.writeString(dir.resolve("acl-tokens.json"), "{\"agent\": hush}");
+
+        assertThatIOException()
+                .isThrownBy(() -> new AgentTokens(dir, persisted(Map.of())))
+                .withMessageContainingAll("acl-tokens.json", "expected a JSON object")
+                .withMessageNotContaining("hush")
+                .withNoCause();
     }
 
     private static AgentTokens.Config persisted(Map<AgentTokenType, String> secrets) {
