@@ -63,6 +63,7 @@ public final class HeldSelectors {
         ServiceConfig next = Objects.requireNonNull(after.get(old.key()));
         return next.mode() != old.mode()
                 || !Objects.equals(next.servers().tls(), old.servers().tls())
+                || !next.servers().options().equals(old.servers().options())
                 || next.check().type() != old.check().type()
                 || !next.check().http().equals(old.check().http());
     }
