@@ -74,12 +74,11 @@ class ConfigRendererTest {
                         frontends:
                           public: {bind: ':81', default: web}
                         """);
-        assertThat(Rendering.render(new ConfigRenderer(config), 1, Map.of()))
-                .contains(
-                        "    server dc2 unix@/run/haproxy/registry-",
-                        "    server dc2 unix@/run/haproxy/registry-",
-                        "\nbackend web-dc2\n",
-                        "\nbackend shop-dc2\n");
+        Map<String, String> backends =
+                ConfigTemplate.settings(Rendering.render(new ConfigRenderer(config), 1, Map.of()));
+        assertThat(backends).containsKeys("web-dc2", "shop-dc2");
+        assertThat(backends.get("web")).contains("    server dc2 unix@/run/haproxy/registry-");
+        assertThat(backends.get("shop")).contains("    server dc2 unix@/run/haproxy/registry-");
         assertThat(config.services())
                 .filteredOn(service -> service.key().endsWith("-dc2"))
                 .allMatch(service -> "dc2".equals(service.selector().datacenter()));
