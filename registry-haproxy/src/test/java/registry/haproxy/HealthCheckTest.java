@@ -181,6 +181,25 @@ final class HealthCheckTest extends ControllerFixture {
         }
     }
 
+    /** The server that leads to a backup is always up, even if the backup has no instance. */
+    @ParameterizedTest
+    @ValueSource(strings = {"http", "tcp"})
+    void stickyClientReturnsFromBackup(String mode) throws Exception {
+        try (var one = new BackendServer("one");
+                var spare = new BackendServer("spare")) {
+            registry.put("spare", "s1", "127.0.0.1", spare.port());
+            String settings = "mode: %s, backup: spare, backend: [stick-table type ip size 1k, stick on src]";
+            start(service(settings.formatted(mode)) + "\nspare: {mode: %s}".formatted(mode));
+            await().until(() -> httpGet(frontend, "x", "/").endsWith("spare"));
+            spare.kill();
+
+            registry.put("web", "w1", "127.0.0.1", one.port());
+            awaitUp(one.port());
+
+            assertOnlyServedBy("one");
+        }
+    }
+
     /** The server that leads to the backup service would fail a check that is meant for the instances. */
     @ParameterizedTest
     @ValueSource(strings = {"port 1", "check-ssl verify none"})

@@ -127,7 +127,7 @@ public record CheckPolicy(
                 admission);
     }
 
-    /** Returns whether clients that arrive before the first check would stay on a backup server. */
+    /** Returns whether clients that arrive before the first check could lose their instance to a backup. */
     private static boolean pinsClientsToBackup(ServiceConfig service, BackendSection section) {
         return section.isHttp()
                 && section.hasPersistence()

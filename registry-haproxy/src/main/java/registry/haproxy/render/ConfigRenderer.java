@@ -388,7 +388,8 @@ public final class ConfigRenderer {
         switchAutomaticSni(out, service, true);
         if (service.failover().standby() != null) {
             // A check that default-server enables is meant for the instances, and could take this server down.
-            out.add("server %s %s no-check backup id %d"
+            // The server is thus always up, so a client that stuck to it would never return to the instances.
+            out.add("server %s %s no-check non-stick backup id %d"
                     .formatted(
                             service.failover().backup(),
                             global.internalAddress(service.failover().standby()),
