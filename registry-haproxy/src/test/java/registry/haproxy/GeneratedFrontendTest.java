@@ -6,7 +6,9 @@ import static org.awaitility.Awaitility.await;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
+import javax.net.ssl.SSLSocketFactory;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -91,6 +93,39 @@ final class GeneratedFrontendTest extends ControllerFixture {
                 }
             });
             assertThat(far.lastRequest()).startsWith("GET /v2/a ");
+        }
+    }
+
+    /** The connection to the backup datacenter's backend has no TLS, so a second evaluation would redirect forever. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "if !{ ssl_fc }",
+                "unless { ssl_fc }",
+                "if { query -m str a or b } || !{ ssl_fc } # if plain",
+                "if METH_POST or !{ ssl_fc }"
+            })
+    void appliesRedirectOnceInBackupDatacenter(String condition) throws Exception {
+        Path certificate = directory.resolve("both.pem");
+        TestCertificate.write(certificate, directory.resolve("ca.pem"));
+        SSLSocketFactory sockets = TestCertificate.context(certificate).getSocketFactory();
+        int plain = RealHaproxy.freePort();
+        try (var far = new BackendServer("far")) {
+            registry.put("web@dc2", "w1", "127.0.0.1", far.port());
+            start("""
+                    web:
+                      bind: ["127.0.0.1:%d ssl crt %s", "127.0.0.1:%d"]
+                      backup: dc2
+                      frontend: ["use_backend web-dc2 if { path /direct }"]
+                      backend: ["redirect scheme https %s"]
+                    """.formatted(frontend, certificate, plain, condition));
+            await().until(() -> serving("web-dc2").contains(far.port()));
+
+            try (Socket client = sockets.createSocket(connect(), "localhost", frontend, true)) {
+                assertThat(request(client, "/", "")).endsWith("far");
+            }
+            assertThat(httpGet(plain, "x", "/")).startsWith("HTTP/1.1 302");
+            assertThat(httpGet(plain, "x", "/direct")).startsWith("HTTP/1.1 302");
         }
     }
 

@@ -59,6 +59,9 @@ public final class ConfigRenderer {
     private static final Pattern MESSAGE_RULE = Pattern.compile(
             "\\s*(http-request|http-response|http-after-response)\\s++(?!set-timeout|set-var|disable-l7-retry).*");
 
+    /** A word that starts a condition or one of its alternatives, unless it is a value in an anonymous ACL. */
+    private static final Pattern CONDITION_WORD = Pattern.compile("\\s(if|unless|or|\\|\\|)(?=\\s)(?![^{]*\\s})");
+
     private static final Pattern INSERTED_COOKIE = Pattern.compile("^\\s*cookie\\s+\\S+(?=.*\\sinsert\\b)");
 
     /** The template that is used if none is configured. */
@@ -371,9 +374,22 @@ public final class ConfigRenderer {
             if (rule.matches() && !templateKeywords.contains(rule.group(1)) && skippedRuleSets.add(rule.group(1))) {
                 lines.add("%s allow if { fe_name %s }".formatted(rule.group(1), standbyFrontend(service.key())));
             }
-            lines.add(INSERTED_COOKIE.matcher(line).replaceFirst("$0-backup"));
+            // "allow" does not skip the redirect directive.
+            lines.add(
+                    line.strip().startsWith("redirect ")
+                            ? exceptInFrontend(line, standbyFrontend(service.key()))
+                            : INSERTED_COOKIE.matcher(line).replaceFirst("$0-backup"));
         }
         return lines;
+    }
+
+    /** Extends the condition of a rule, so that the rule does not apply to the requests of a frontend. */
+    private static String exceptInFrontend(String rule, String frontend) {
+        String acl = "{ fe_name " + frontend + " }";
+        Matcher word = CONDITION_WORD.matcher(rule);
+        return word.find() && word.group(1).equals("unless")
+                ? word.replaceFirst("$0 " + acl + " ||")
+                : word.replaceAll("$0 !" + acl);
     }
 
     private void servers(ConfigLines out, ServiceConfig service) {
