@@ -64,6 +64,7 @@ public final class HeldSelectors {
         return next.mode() != old.mode()
                 || !Objects.equals(next.servers().tls(), old.servers().tls())
                 || !next.servers().options().equals(old.servers().options())
+                || !next.backend().equals(old.backend())
                 || next.check().type() != old.check().type()
                 || !next.check().http().equals(old.check().http());
     }

@@ -38,6 +38,7 @@ class HeldSelectorsTest {
                     backup: dc2 | backup: dc2, check: {path: /ready} | a a-dc2
                     backup: dc2 | backup: dc2, server_tls: {ca: ca.pem} | a a-dc2
                     backup: dc2 | backup: dc2, server_options: ssl verify none | a a-dc2
+                    backup: dc2 | backup: dc2, backend: default-server ssl verify none | a a-dc2
                     """)
     void holdsSelectorIfOldRoutesOrSettingsDoNotFitIt(String old, String edited, String held) {
         Structure running = new ConfigRenderer(parse(CONFIG), HaproxyVersion.MIN_SUPPORTED).structure(Map.of());
