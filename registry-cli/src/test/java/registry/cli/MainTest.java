@@ -112,6 +112,14 @@ class MainTest {
     }
 
     @Test
+    void registerIgnoresTokenInFile() throws IOException {
+        line.run("services", "register", "-token=valid", write("a.hcl", "service { name = \"web\" token = \"old\" }"));
+
+        assertThat(line.header("X-consul-token")).isEqualTo("valid");
+        assertThat(line.requests().getFirst()).contains("\"Name\":\"web\"").doesNotContain("Token");
+    }
+
+    @Test
     void writesEveryByteOfValueToPipe() {
         byte[] value = new byte[256];
         for (int i = 0; i < value.length; i++) {

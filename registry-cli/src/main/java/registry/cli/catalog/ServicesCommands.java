@@ -68,7 +68,9 @@ public final class ServicesCommands {
     }
 
     private static JsonNode registration(ServiceDefinition service) {
-        JsonNode body = NON_EMPTY_MAPPER.valueToTree(service);
+        ObjectNode body = NON_EMPTY_MAPPER.valueToTree(service);
+        // As in Consul, the token of the command registers the service in the catalog.
+        body.remove("Token");
         for (JsonNode check : body.path("Checks")) {
             if (check.has("ID")) {
                 ((ObjectNode) check).set("CheckID", ((ObjectNode) check).remove("ID"));
