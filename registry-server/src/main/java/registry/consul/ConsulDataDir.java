@@ -154,10 +154,11 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
 
     /**
      * Passes the command in {@code entry} to {@code commands}. If the command is split across several log entries, its
-     * chunks are buffered in {@code partialCommands} until the last one has been read. A command whose first chunk is
-     * missing is skipped.
+     * chunks are buffered in {@code partialCommands} until the last one has been read.
+     *
+     * @throws IOException if the entry completes a command whose first chunk precedes the snapshot
      */
-    private static void command(
+    static void command(
             RaftEntry entry, Map<Long, ByteArrayOutputStream> partialCommands, IOBiConsumer<Long, byte[]> commands)
             throws IOException {
         RaftEntry.Chunk chunk = entry.chunk();
@@ -169,15 +170,16 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
             partialCommands.put(chunk.command(), new ByteArrayOutputStream());
         }
         ByteArrayOutputStream parts = partialCommands.get(chunk.command());
+        boolean isLastChunk = chunk.part() == chunk.parts() - 1;
         if (parts == null) {
-            log.error(
-                    "skipping a Consul write that spans several Raft log entries, because its "
-                            + "first entry is not among the entries that follow the snapshot: index={}",
-                    entry.index());
+            if (isLastChunk) {
+                throw new IOException("cannot replay Consul's Raft log, because its newest snapshot was taken during "
+                        + "a large write; start Consul, run \"consul snapshot save\", and import that file instead");
+            }
             return;
         }
         parts.writeBytes(entry.data());
-        if (chunk.part() == chunk.parts() - 1) {
+        if (isLastChunk) {
             partialCommands.remove(chunk.command());
             commands.accept(entry.index(), parts.toByteArray());
         }

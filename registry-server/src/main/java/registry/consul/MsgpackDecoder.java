@@ -87,7 +87,10 @@ final class MsgpackDecoder {
     private static ObjectNode map(MessageUnpacker in, boolean isKvEntry, int depth) throws IOException {
         ObjectNode map = JSON.objectNode();
         for (int remaining = in.unpackMapHeader(); remaining > 0; remaining--) {
-            String name = new String(bytes(in), StandardCharsets.UTF_8);
+            // A snapshot lists the chunks of unfinished writes by their numeric IDs.
+            String name = in.getNextFormat().getValueType().isIntegerType()
+                    ? in.unpackBigInteger().toString()
+                    : new String(bytes(in), StandardCharsets.UTF_8);
             boolean isBytes = isKvEntry && name.equals("Value") && in.getNextFormat() != MessageFormat.NIL;
             JsonNode value = isBytes ? JSON.binaryNode(bytes(in)) : read(in, name.equals("DirEnt"), depth + 1);
             if (value.isBinary() && FREE_TEXT_FIELDS.contains(name)) {

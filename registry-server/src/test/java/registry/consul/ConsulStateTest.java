@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.zip.GZIPInputStream;
@@ -194,6 +195,31 @@ class ConsulStateTest {
                 .contains(
                         "{\"Type\":\"KVS\",\"Data\":{\"CreateIndex\":11,\"Flags\":0,\"Key\":\"app/bytes\",\"LockIndex\":0,"
                                 + "\"ModifyIndex\":11,\"Session\":\"\",\"Value\":\"AAH//mJpbmFyeQo=\"}}");
+    }
+
+    /** Consul splits a write of more than 512 KiB, and a snapshot contains the chunks that have arrived. */
+    @Test
+    void readsSnapshotThatWasSavedDuringChunkedWrite() throws IOException {
+        var state = new ByteArrayOutputStream();
+        HexFormat hex = HexFormat.of();
+        state.writeBytes(hex.parseHex("81a9" + hex.formatHex("LastIndex".getBytes(UTF_8)) + "01"));
+        state.write(MessageType.CHUNKING.ordinal());
+        state.writeBytes(hex.parseHex("81a8" + hex.formatHex("ChunkMap".getBytes(UTF_8))));
+        state.writeBytes(hex.parseHex("81cfffffffffffffffff91c0"));
+
+        List<String> rows = new ArrayList<>();
+        StateFile.read(new ByteArrayInputStream(state.toByteArray()), (_, row, _) -> rows.add(row.toString()));
+
+        assertThat(rows).containsExactly("{\"ChunkMap\":{\"18446744073709551615\":[null]}}");
+    }
+
+    @Test
+    void rejectsLogThatCompletesChunkedWriteOfSnapshot() {
+        var last = new RaftEntry(7, 1, RaftEntry.COMMAND, new byte[1], new RaftEntry.Chunk(1, 1, 2));
+
+        assertThatThrownBy(() -> ConsulDataDir.command(last, new HashMap<>(), (_, _) -> {}))
+                .isInstanceOf(IOException.class)
+                .hasMessageContaining("consul snapshot save");
     }
 
     private Path writeArchive(byte[] bytes) throws IOException {
