@@ -121,8 +121,12 @@ public interface MembershipView {
      */
     ProbeResult probe(Node node, String tokenDigest);
 
-    default @Nullable Peer member(String id) {
-        return all().stream().filter(peer -> peer.id().equals(id)).findFirst().orElse(null);
+    /** Returns the member with a node ID and name. A renamed node shares its ID with the record of its old name. */
+    default @Nullable Peer member(String id, String name) {
+        return all().stream()
+                .filter(peer -> peer.id().equals(id) && peer.name().equals(name))
+                .findFirst()
+                .orElse(null);
     }
 
     /**

@@ -94,7 +94,7 @@ public final class AutopilotHealthMonitor {
     private ServerHealth evaluateServer(
             FollowerProgress follower, @Nullable FollowerProgress leader, AutopilotConfig config) {
         Consensus.Peer peer = follower.peer();
-        MembershipView.Peer member = members.member(peer.id());
+        MembershipView.Peer member = members.member(peer.id(), peer.node());
         String status = member == null ? "none" : member.state().name().toLowerCase(Locale.ROOT);
         boolean healthy = leader != null
                 && member != null

@@ -75,6 +75,17 @@ class AutopilotHealthMonitorTest {
         assertThat(autopilot.evaluate().failureTolerance()).isZero();
     }
 
+    @Test
+    void renamedServerIsHealthyWhileGossipListsItsOldName() {
+        members.put("old-name", "10.0.0.1", 8300, MembershipView.State.FAILED, "s2");
+        for (String name : List.of("s1", "s2", "s3")) {
+            members.put(name, "10.0.0.1", 8300, MembershipView.State.ALIVE, name);
+        }
+
+        assertThat(autopilot.evaluate().healthy()).isTrue();
+        assertThat(autopilot.evaluate().failureTolerance()).isEqualTo(1);
+    }
+
     /** The limit is unsigned, so -1 is its highest value. */
     @ParameterizedTest
     @CsvSource({

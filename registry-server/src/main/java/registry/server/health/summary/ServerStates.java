@@ -29,7 +29,7 @@ final class ServerStates {
 
     private static ServerState of(Consensus.Peer peer, Servers voters, List<MembershipView.Peer> members) {
         Map<String, String> metadata = members.stream()
-                .filter(member -> member.id().equals(peer.id()))
+                .filter(member -> member.id().equals(peer.id()) && member.name().equals(peer.node()))
                 .findFirst()
                 .<Map<String, String>>map(MembershipView.Peer::metadata)
                 .orElse(Map.of());
