@@ -359,12 +359,21 @@ final class ConfigEditsTest extends ControllerFixture {
     }
 
     private void awaitApplied(Config config) {
-        awaitCondition(() -> controller.report().path("inSync").asBoolean());
+        awaitCondition(() -> {
+            JsonNode report = controller.report();
+            return report.path("inSync").asBoolean()
+                    && report.path("statsPage").asText().equals(statsPage());
+        });
         awaitResponsesOf(List.of(config));
         running = config;
         synchronized (this) {
             mayRefuse = false;
         }
+    }
+
+    /** Returns a setting that identifies the latest edit in the report, and has no effect on HAProxy. */
+    private String statsPage() {
+        return "http://edit/" + log.size();
     }
 
     /** Waits until only the latest instances respond, and allows only these configurations. */
@@ -427,10 +436,10 @@ final class ConfigEditsTest extends ControllerFixture {
         var text = new StringBuilder("""
                         agents: %s
                         data_dir: data
-                        haproxy: {config: haproxy.cfg, socket: ha.sock, master_socket: master.sock, binary: %s}
+                        haproxy: {config: haproxy.cfg, socket: ha.sock, master_socket: master.sock, binary: %s, stats_page: "%s"}
                         frontends:
                           web: {bind: "127.0.0.1:%d", default: %s}
-                        """.formatted(registry.uri(), RealHaproxy.binary(), frontend, defaultKey));
+                        """.formatted(registry.uri(), RealHaproxy.binary(), statsPage(), frontend, defaultKey));
         if (fault == Fault.PORT_IN_USE) {
             text.append("  extra%d: {bind: '127.0.0.1:%d'}\n".formatted(log.size(), usedPort.getLocalPort()));
         }

@@ -35,6 +35,7 @@ import registry.haproxy.runtime.Worker;
  * @param target the structure that HAProxy should run
  * @param reload the state of the reload after this pass
  * @param reloadReason why HAProxy must reload although its structure is unchanged, or null
+ * @param isReloadPostponed whether a response is missing, in which case {@code target} may predate the configuration
  */
 public record Plan(
         Observation seen,
@@ -45,6 +46,7 @@ public record Plan(
         Structure target,
         ReloadState reload,
         @Nullable String reloadReason,
+        boolean isReloadPostponed,
         List<String> problems) {
     /** Returns the plan that a controller would make if it started now. */
     public static Plan dryRun(ControllerConfig config, DesiredState desired, @Nullable Worker worker) {
@@ -182,8 +184,11 @@ public record Plan(
         return reloadReason != null || seen.loadedVersion() != target.version();
     }
 
-    /** Returns whether the servers in HAProxy are the desired ones. */
+    /** Returns whether HAProxy runs the latest configuration with the desired servers. */
     boolean isConverged() {
-        return seen.worker() != null && slotPlans.stream().allMatch(SlotPlan::isEmpty);
+        return seen.worker() != null
+                && !isReloadPostponed
+                && !needsReload()
+                && slotPlans.stream().allMatch(SlotPlan::isEmpty);
     }
 }

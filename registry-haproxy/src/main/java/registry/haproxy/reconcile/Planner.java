@@ -126,6 +126,7 @@ final class Planner {
                 Objects.requireNonNullElse(reload.target(), wanted),
                 reload,
                 reloadReason,
+                isReloadPostponed,
                 problems);
     }
 

@@ -412,7 +412,7 @@ public final class Reconciler implements AutoCloseable {
                 plan == null ? null : plan.target(),
                 plan == null ? List.of() : plan.services(),
                 haproxy.worker(),
-                plan != null && plan.isConverged() && !plan.needsReload() && !reload.isLoading() && problems.isEmpty(),
+                plan != null && plan.isConverged() && !reload.isLoading() && problems.isEmpty(),
                 new PassResult.Reloads(reload.reloads(), reload.isLoading()),
                 changeCount,
                 haproxy.outage(now),

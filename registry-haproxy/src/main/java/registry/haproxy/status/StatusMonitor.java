@@ -68,11 +68,19 @@ public final class StatusMonitor implements AutoCloseable {
         this.loop = new Loop("status-monitor", clock, this::step);
     }
 
-    /** Records the result of a pass. The first call starts the loop. */
+    /**
+     * Records the result of a pass. The first call starts the loop. A new configuration is reported immediately, because
+     * the report of the previous one would suggest that an edit has been applied.
+     */
     public void update(PassResult pass) {
+        PassResult previous = latest;
         latest = pass;
         isLoading = pass.reloads().isLoading();
-        loop.start();
+        if (previous == null) {
+            loop.start();
+        } else if (previous.renderer() != pass.renderer()) {
+            loop.wake();
+        }
     }
 
     /** Saves the state and updates the report without waiting for the next interval. */

@@ -173,6 +173,24 @@ class ReconcilerTest {
         haproxy.reply("get var proc.cfgver", "proc.cfgver: type=sint value=<" + version + ">");
     }
 
+    /** A script runs {@code status} right after an edit to learn when HAProxy has applied it. */
+    @Test
+    void reportsEditAsNotInSyncWhileItWaitsForFirstResponse() {
+        reportLoadedConfiguration();
+        haproxy.reply("show info", "Version: 2.6\nPid: 7")
+                .reply("show servers state", RecordingRuntimeApi.HEADER + "3 a 1 srv1 10.0.0.1 2 0 1 9 80 6 0 6\n");
+        setInstances("a", 1);
+        setInstances("b");
+        clock.advance(Duration.ofSeconds(2));
+        assertThat(status.latest().inSync()).isTrue();
+
+        reconciler.updateConfig(parseConfig("  c: {bind: ':1003'}"));
+        clock.advance(Duration.ZERO);
+
+        assertThat(status.latest().inSync()).isFalse();
+        assertThat(status.problem()).isNull();
+    }
+
     @ParameterizedTest
     @CsvSource({"0, true", "5, false"})
     void rejectedWeightCausesImmediateReloadOnlyIfServerGetsNoRequests(int weight, boolean reloads) {
