@@ -92,6 +92,17 @@ ensure_temp_dir() {
     fi 2>/dev/null
 }
 
+# Writes the file in which Consul's image provides CONSUL_LOCAL_CONFIG, for a script that starts the agent itself.
+# The old file is removed first, because it may be a symbolic link of the unprivileged user.
+write_local_json() {
+    [ -n "${CONSUL_LOCAL_CONFIG-}" ] || return 0
+    _registry_file=$_registry_config_dir/local.json
+    if has_untrusted_link "$_registry_config_dir" \
+        || ! (rm -f "$_registry_file" && set -C && printf '%s\n' "$CONSUL_LOCAL_CONFIG" >"$_registry_file"); then
+        printf 'docker-entrypoint: warning: cannot write CONSUL_LOCAL_CONFIG to %s\n' "$_registry_file" >&2
+    fi
+}
+
 # Select the command: the agent, another subcommand of registry, or any other program.
 _registry_program=
 case ${1-} in
@@ -102,7 +113,10 @@ case ${1-} in
     '' | -*) set -- agent "$@" ;;
 esac
 if [ "$1" != agent ]; then
-    is_subcommand "$1" || exec "$@"
+    if ! is_subcommand "$1"; then
+        write_local_json
+        exec "$@"
+    fi
     if should_drop_privileges; then
         exec_unprivileged registry "$@"
     fi
@@ -142,7 +156,8 @@ fi
 ensure_temp_dir
 
 # Each flag is prepended, so that the flags on the container's command line come last and take precedence.
-if [ -n "${CONSUL_LOCAL_CONFIG-}" ]; then
+if [ -n "${CONSUL_LOCAL_CONFIG-}" ] \
+    && ! printf '%s\n' "$CONSUL_LOCAL_CONFIG" | cmp -s - "$_registry_config_dir/local.json"; then
     # The value is passed as a file, because -hcl would take precedence over all other flags.
     _registry_local_config=$(mktemp --suffix=.json) \
         || fail "cannot write CONSUL_LOCAL_CONFIG to a file: mount a writable volume at $_registry_data_dir or a tmpfs at /tmp"

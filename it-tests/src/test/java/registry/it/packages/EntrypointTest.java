@@ -159,6 +159,24 @@ class EntrypointTest {
         assertThat(commandLine("agent")).isEqualTo("<registry><agent><DATA><-bind=10.9.9.9><CONFIG>");
     }
 
+    @Test
+    void writesLocalConfigToConfigDirectoryForOtherPrograms() throws IOException {
+        Path linkTarget = Files.writeString(directory.resolve("other"), "unchanged");
+        Files.createSymbolicLink(config.resolve("local.json"), linkTarget);
+        environment.put("CONSUL_LOCAL_CONFIG", "{\"acl\": {\"enabled\": true}}");
+
+        assertThat(commandLine("sh", "-c", "cat $CONSUL_CONFIG_DIR/*")).isEqualTo("{\"acl\": {\"enabled\": true}}\n");
+        assertThat(linkTarget).hasContent("unchanged");
+        assertThat(commandLine("sh", script.toString(), "agent"))
+                .as("the agent must not load the value twice")
+                .isEqualTo("<registry><agent><DATA><CONFIG>");
+
+        environment.put("CONSUL_CONFIG_DIR", directory.resolve("missing").toString());
+        Result result = run("true");
+        assertThat(result.exit()).isZero();
+        assertThat(result.err()).contains("cannot write CONSUL_LOCAL_CONFIG");
+    }
+
     /** Uses every lowercase word of the script as a name, so that new variables are covered too. */
     @ParameterizedTest
     @CsvSource({"agent", "env"})
