@@ -3,7 +3,6 @@ package registry.server.acl;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -12,6 +11,8 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import registry.api.AclGrants;
 import registry.api.AclPolicy;
 import registry.api.AclReplication;
@@ -29,6 +30,7 @@ import registry.common.acl.CompiledPolicy;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
 import registry.common.identity.ServerStatus;
+import registry.common.os.DurableFiles;
 import registry.common.task.Clock;
 import registry.common.util.Sha256;
 import registry.rpc.ApiResponse;
@@ -60,6 +62,8 @@ public record AclEndpoint(
         Consensus consensus,
         Supplier<@Nullable AclReplicator> replicator,
         Clock clock) {
+    private static final Logger log = LoggerFactory.getLogger(AclEndpoint.class);
+
     private static final Permission READ = Permission.read(Resource.ACL, "");
     private static final Permission WRITE = Permission.write(Resource.ACL, "");
 
@@ -250,7 +254,8 @@ public record AclEndpoint(
             try {
                 Files.delete(resetFile);
             } catch (IOException e) {
-                throw new UncheckedIOException(e);
+                // The token exists, so the caller must get its secret. The index in the file works only once.
+                log.warn("failed to delete bootstrap reset file: error=\"{}\"", DurableFiles.explain(e));
             }
         }
         return ApiResponse.json(request, token.put("ID", token.path("SecretID").asText()));
