@@ -89,7 +89,7 @@ public final class AgentTokens {
         }
         var loaded = new EnumMap<AgentTokenType, String>(AgentTokenType.class);
         for (Map.Entry<String, JsonNode> field : stored.properties()) {
-            String secret = field.getValue().asText();
+            String secret = field.getValue().asText("");
             AgentTokenType.of(field.getKey()).filter(type -> !secret.isEmpty()).ifPresent(type -> {
                 loaded.put(type, secret);
                 if (!settings.secrets().getOrDefault(type, "").isEmpty()) {

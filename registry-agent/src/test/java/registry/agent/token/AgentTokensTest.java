@@ -106,6 +106,14 @@ final class AgentTokensTest {
                 .withNoCause();
     }
 
+    @Test
+    void nullInFileIsNotASecret() throws IOException {
+        Files.writeString(dir.resolve("acl-tokens.json"), "{\"agent\": null}");
+
+        assertThat(new AgentTokens(dir, persisted(Map.of())).secret(AgentTokenType.AGENT))
+                .isEmpty();
+    }
+
     private static AgentTokens.Config persisted(Map<AgentTokenType, String> secrets) {
         return new AgentTokens.Config(secrets, true);
     }
