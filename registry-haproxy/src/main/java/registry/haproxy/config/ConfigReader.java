@@ -23,6 +23,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.IntStream;
+import java.util.regex.Matcher;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
@@ -151,8 +153,7 @@ public final class ConfigReader {
         Set<String> keys = new HashSet<>();
         root.get("services").forEach(service -> keys.add(service.get("key").textValue()));
         ArrayNode services = MAPPER.createArrayNode();
-        Map<String, String> sections =
-                ConfigTemplate.settings(haproxy.at("/template/text").asText());
+        Map<String, String> sections = templateSections(haproxy);
         for (JsonNode service : root.get("services")) {
             ArrayNode expanded = withStandby((ObjectNode) service, keys);
             String key = service.get("key").textValue();
@@ -168,6 +169,16 @@ public final class ConfigReader {
         }
         root.set("services", services);
         root.set("publish", toRules(root.get("publish")));
+    }
+
+    /** Returns the {@link ConfigTemplate#settings} of the template, including those from {@code haproxy.defaults}. */
+    private static Map<String, String> templateSections(ObjectNode haproxy) {
+        JsonNode defaults = haproxy.path("defaults");
+        String lines = defaults.isArray()
+                ? defaults.valueStream().map(JsonNode::asText).collect(Collectors.joining("\n"))
+                : defaults.asText();
+        String template = haproxy.at("/template/text").asText();
+        return ConfigTemplate.settings(template.replaceAll("(?m)^\\h*@defaults\\b", Matcher.quoteReplacement(lines)));
     }
 
     /** Converts the publish rules to the form of {@link PublishRule}. */

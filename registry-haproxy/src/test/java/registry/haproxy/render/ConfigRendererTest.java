@@ -167,6 +167,24 @@ class ConfigRendererTest {
     }
 
     @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    mode http                      | http
+                    [mode http, option redispatch] | http
+                    option redispatch              | tcp
+                    """)
+    void givesBackupDatacenterTheModeThatItsSectionInheritsFromSettings(String defaults, String mode)
+            throws IOException {
+        Files.writeString(directory.resolve("t"), "defaults\n  @defaults\nlisten web\n  @servers web\n");
+        ControllerConfig config = ConfigReader.parse(
+                directory.resolve("in.yaml"),
+                "haproxy: {config: haproxy.cfg, template: t, defaults: %s}\nservices: {web: {backup: dc2}}"
+                        .formatted(defaults));
+
+        assertThat(Rendering.render(new ConfigRenderer(config), 1, Map.of()))
+                .contains("\nbackend web-dc2\n    mode " + mode);
+    }
+
+    @ParameterizedTest
     @CsvSource({"path: /ready, web", "host: web.example.org, web.example.org"})
     void checksBackupDatacenterWithSameHostHeader(String check, String host) {
         ControllerConfig config = config("  web: {bind: ':80', backup: dc2, check: {%s}}".formatted(check));
