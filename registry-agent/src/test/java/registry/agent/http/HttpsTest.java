@@ -144,6 +144,19 @@ class HttpsTest {
         assertThat(curl.getInputStream()).hasContent(status);
     }
 
+    @Test
+    @RequiresPrograms("curl")
+    void rejectsHttp2TargetWithFragment() throws Exception {
+        start("server", "");
+        String command = "curl -sk --noproxy * -o /dev/null -w %{http_code} --http2 -X PUT -d x "
+                + "--request-target /v1/kv/a#b " + agent();
+
+        Process curl = new ProcessBuilder(command.split(" ")).start();
+
+        assertThat(curl.getInputStream()).hasContent("400");
+        assertThat(api.servers.values).isEmpty();
+    }
+
     private URI agent() {
         return URI.create("https://localhost:" + api.http.securePort());
     }

@@ -159,10 +159,16 @@ final class Http2Connections extends HTTP2ServerConnectionFactory {
                 return new MetaData(HttpVersion.HTTP_2, HttpFields.EMPTY);
             }
             // The original failure quotes the request.
-            return headers.isRequest() && MetaData.Failed.getFailure(headers) != null
+            return headers instanceof MetaData.Request request && isMalformed(request)
                     ? MetaData.Failed.newFailedMetaDataRequest(
                             HttpVersion.HTTP_2, new IllegalArgumentException("malformed headers"))
                     : headers;
+        }
+
+        /** Jetty accepts a fragment, which would select another key and would not count toward the request's size. */
+        private static boolean isMalformed(MetaData.Request request) {
+            return MetaData.Failed.getFailure(request) != null
+                    || request.getHttpURI().getFragment() != null;
         }
 
         @Override
