@@ -20,6 +20,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.TestConfigs;
 import registry.agent.gossip.keyring.KeyringReport;
+import registry.api.Member;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 
@@ -222,6 +223,16 @@ class AgentRoutesTest {
             assertThat(response.status()).isEqualTo(400);
             assertThat(response.text()).startsWith("Config entries are not supported");
         }
+    }
+
+    @Test
+    void staleRaftConfigurationIgnoresFormerServersAtSameAddress() throws IOException {
+        Member self = api.members.self();
+        api.members.others.add(Member.of("n2", self.addr(), self.port(), self.tags(), Member.FAILED));
+        api.members.others.add(Member.of("n3", self.addr(), self.port(), self.tags(), Member.LEFT));
+
+        assertThat(get("/v1/operator/raft/configuration?stale").findValuesAsText("Node"))
+                .containsExactly("n1");
     }
 
     /** HashiCorp's {@code consul members -wan} sends {@code segment=_all}. */

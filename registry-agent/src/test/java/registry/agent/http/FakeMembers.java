@@ -5,6 +5,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import registry.agent.EmptyMembership;
 import registry.agent.gossip.Membership;
 import registry.agent.gossip.event.UserEvent;
@@ -49,11 +50,14 @@ final class FakeMembers extends EmptyMembership implements Membership {
     /** The keyring operations that were requested. */
     final List<String> keyringRequests = new CopyOnWriteArrayList<>();
 
+    /** The members that are listed after this node. */
+    final List<Member> others = new CopyOnWriteArrayList<>();
+
     private final UserEvents events = new UserEvents();
 
     @Override
     public List<Member> members() {
-        return List.of(self);
+        return Stream.concat(Stream.of(self), others.stream()).toList();
     }
 
     @Override

@@ -1,6 +1,7 @@
 package registry.agent.http.forward;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -32,6 +33,14 @@ import registry.server.operator.StatusEndpoint;
 record OperatorRoutes(
         ServerClient serverClient, ForwardingHandler forwarder, Membership membership, String datacenter) {
     private static final String RAFT_PROTOCOL_VERSION = "3";
+
+    /** The order of the members at one address, which a renamed or replaced server shares with its predecessor. */
+    private static final Comparator<Member> CURRENT_SERVER_FIRST =
+            Comparator.comparingInt(member -> switch (member.status()) {
+                case Member.ALIVE -> 0;
+                case Member.FAILED -> 1;
+                default -> 2;
+            });
 
     void addTo(RouteTable.Builder table) {
 
@@ -85,14 +94,11 @@ record OperatorRoutes(
         Optional<String> leader = serverClient.leaderAddress();
         var rows = new ArrayList<RaftServer>();
         for (String address : serverClient.peers()) {
-            String id = "";
-            String node = "(unknown)";
-            for (Member member : membership.members()) {
-                if (address.equals(rpcAddress(member))) {
-                    id = member.tags().getOrDefault("id", "");
-                    node = member.name();
-                }
-            }
+            Optional<Member> server = membership.members().stream()
+                    .filter(member -> address.equals(rpcAddress(member)))
+                    .min(CURRENT_SERVER_FIRST);
+            String id = server.map(member -> member.tags().get("id")).orElse("");
+            String node = server.map(Member::name).orElse("(unknown)");
             boolean isLeader = leader.equals(Optional.of(address));
             rows.add(new RaftServer(id, node, address, isLeader, RAFT_PROTOCOL_VERSION, /* voter= */ true));
         }
