@@ -167,7 +167,7 @@ final class PerClientConnectionLimiter implements ConnectionMemory {
     private boolean addRequest(Request request, InetAddress client) {
         Request.addCompletionListener(request, failure -> release(client));
         // The count also includes the HTTP/2 connection that carries the requests, so add one to the limit.
-        return counts.merge(client, 1, Integer::sum) > limit + 1 && limit > 0;
+        return counts.merge(client, 1, Integer::sum) > limit + 1L && limit > 0;
     }
 
     private void release(InetAddress client) {

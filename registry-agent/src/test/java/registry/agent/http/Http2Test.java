@@ -203,6 +203,13 @@ class Http2Test {
     }
 
     @Test
+    void servesRequestsWithHighestConnectionLimit() throws Exception {
+        start(", \"limits\": {\"http_max_conns_per_client\": 2147483647}");
+        assertThat(client.send(get("/v1/kv/none"), BodyHandlers.ofString()).statusCode())
+                .isEqualTo(404);
+    }
+
+    @Test
     void endsLogStreamWhenClientCloses() throws Exception {
         start("");
         HttpResponse<InputStream> log = client.send(get("/v1/agent/monitor"), BodyHandlers.ofInputStream());
