@@ -79,6 +79,20 @@ class AuthMethodImporterTest {
     }
 
     @Test
+    void importsMethodWithStringsInPlaceOfLists() throws IOException {
+        JsonNode rows = json("""
+                [{"Name":"m","Type":"jwt",
+                  "Config":{"JWKSURL":"https://idp/keys","BoundAudiences":"a,b","JWTSupportedAlgs":"ES256"}}]
+                """);
+
+        State state = Fsm.after(withAuthMethods(State.empty()), 2, 0, AuthMethodImporter.methods(rows, skipped));
+
+        assertThat(state.table(METHODS).rows()).containsKey("m");
+        assertThat(state.get(METHODS, "m").config().boundAudiences()).containsExactly("a,b");
+        assertThat(state.get(METHODS, "m").config().algorithms()).containsExactly("ES256");
+    }
+
+    @Test
     void deletingSkippedMethodDeletesItsTokens() throws IOException {
         ConsulState.Imported base = ConsulFiles.convert(ConsulFiles.archive("acl"));
         State start = withAuthMethods(base.state());

@@ -1,6 +1,7 @@
 package registry.api.compat;
 
 import com.fasterxml.jackson.annotation.JsonAlias;
+import com.fasterxml.jackson.annotation.JsonFormat;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -35,6 +36,7 @@ record GoRecord(Constructor<?> constructor, List<Component> parts) {
      * @param name the JSON field name
      * @param spellings the name and its aliases, normalized by {@link RequestBodyDecoder#normalizeName}
      * @param unwrapped whether the component's fields appear directly in the enclosing JSON object
+     * @param acceptsSingleValue whether a string can stand for a list with one element
      * @param inherited the additional fields that this component collects. These are the components of the record types
      *     named in its {@link InheritsFields} annotation. The list is empty if there is no such annotation.
      * @param defaultValue the value to use if the field is missing
@@ -45,6 +47,7 @@ record GoRecord(Constructor<?> constructor, List<Component> parts) {
             Type type,
             boolean nullable,
             boolean unwrapped,
+            boolean acceptsSingleValue,
             List<Component> inherited,
             @Nullable Object defaultValue) {
         boolean isRecord() {
@@ -75,6 +78,9 @@ record GoRecord(Constructor<?> constructor, List<Component> parts) {
         Type type = component.getGenericType();
         boolean nullable = component.getAnnotatedType().isAnnotationPresent(Nullable.class);
         boolean unwrapped = accessor.isAnnotationPresent(JsonUnwrapped.class);
+        var format = accessor.getAnnotation(JsonFormat.class);
+        boolean acceptsSingleValue =
+                format != null && List.of(format.with()).contains(JsonFormat.Feature.ACCEPT_SINGLE_VALUE_AS_ARRAY);
         var records = accessor.getAnnotation(InheritsFields.class);
         List<Component> inherited = Stream.of(records == null ? new Class<?>[0] : records.value())
                 .flatMap(each -> BY_CLASS.get(each).parts().stream())
@@ -88,6 +94,7 @@ record GoRecord(Constructor<?> constructor, List<Component> parts) {
                 type,
                 nullable,
                 unwrapped,
+                acceptsSingleValue,
                 inherited,
                 nullable || unwrapped || !inherited.isEmpty() || type == Instant.class
                         ? null

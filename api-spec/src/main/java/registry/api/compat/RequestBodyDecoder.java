@@ -227,6 +227,9 @@ public final class RequestBodyDecoder {
         if (part.type() == Instant.class) {
             return null; // Ignore timestamps in requests. Only servers and agents set them.
         }
+        if (part.acceptsSingleValue() && value != null && value.json().isTextual()) {
+            value = new GoValue(value.path(), Json.mapper().createArrayNode().add(value.json()));
+        }
         if (part.nullable()) {
             if (value == null) {
                 return null;

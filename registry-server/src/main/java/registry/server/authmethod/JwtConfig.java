@@ -1,5 +1,8 @@
 package registry.server.authmethod;
 
+import static com.fasterxml.jackson.annotation.JsonFormat.Feature.ACCEPT_SINGLE_VALUE_AS_ARRAY;
+
+import com.fasterxml.jackson.annotation.JsonFormat;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.time.Duration;
@@ -9,7 +12,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The {@code Config} of a JWT auth method, with the fields of Consul's {@code jwt} type. For each leeway setting, null
- * or zero selects the default, and a negative value means no leeway.
+ * or zero selects the default, and a negative value means no leeway. As in Consul, a string can stand for a
+ * list with one element.
  *
  * @param publicKeys the PEM-encoded public keys, or an empty list if the keys come from {@code jwksUrl}
  * @param jwksCaCert the PEM-encoded CA certificates that are trusted for {@code jwksUrl}, or an empty string to use the
@@ -26,12 +30,17 @@ import org.jspecify.annotations.Nullable;
  */
 @JsonInclude(JsonInclude.Include.NON_EMPTY)
 public record JwtConfig(
-        @JsonProperty("JWTValidationPubKeys") List<String> publicKeys,
+        @JsonProperty("JWTValidationPubKeys") @JsonFormat(with = ACCEPT_SINGLE_VALUE_AS_ARRAY)
+        List<String> publicKeys,
+
         @JsonProperty("JWKSURL") String jwksUrl,
         @JsonProperty("JWKSCACert") String jwksCaCert,
-        @JsonProperty("JWTSupportedAlgs") List<String> algorithms,
+
+        @JsonProperty("JWTSupportedAlgs") @JsonFormat(with = ACCEPT_SINGLE_VALUE_AS_ARRAY)
+        List<String> algorithms,
+
         String boundIssuer,
-        List<String> boundAudiences,
+        @JsonFormat(with = ACCEPT_SINGLE_VALUE_AS_ARRAY) List<String> boundAudiences,
         SortedMap<String, String> claimMappings,
         SortedMap<String, String> listClaimMappings,
         @Nullable Duration expirationLeeway,

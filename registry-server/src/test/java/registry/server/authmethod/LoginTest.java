@@ -209,6 +209,14 @@ final class LoginTest {
     }
 
     @Test
+    void acceptsStringInPlaceOfListInConfig() {
+        configure(Map.of("BoundAudiences", "other", "JWTValidationPubKeys", TRUSTED.pem()));
+
+        assertAccepted(TRUSTED.sign(claims("aud", "other")));
+        assertDenied("audience", TRUSTED.sign(claims("aud", "consul.io")));
+    }
+
+    @Test
     void claimsCannotInjectRulesOrNames() {
         for (String name : List.of(
                 "web\" { policy = \"write\" } acl = \"write",
