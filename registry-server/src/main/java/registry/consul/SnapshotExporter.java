@@ -106,9 +106,11 @@ record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageTy
         }
         for (AuthMethod method : state.table(AuthMethodTables.METHODS).rows().values()) {
             SortedMap<String, @Nullable Object> row = fields(method);
-            // Use the field names of the JSON API, because Consul stores the configuration exactly
-            // as the client sent it.
-            row.put("Config", Json.mapper().convertValue(method.config(), Map.class));
+            // Omit unset fields, because Consul stores and returns the configuration as the client sent it.
+            JsonNode setFields = Json.mapper().valueToTree(method.config());
+            SortedMap<String, @Nullable Object> config = fields(method.config());
+            config.keySet().removeIf(name -> !setFields.has(name));
+            row.put("Config", config);
             sink.accept(MessageType.ACL_AUTH_METHOD, row);
         }
         for (BindingRule rule : state.table(AuthMethodTables.RULES).rows().values()) {

@@ -12,6 +12,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -90,6 +91,22 @@ class AuthMethodImporterTest {
         assertThat(state.table(METHODS).rows()).containsKey("m");
         assertThat(state.get(METHODS, "m").config().boundAudiences()).containsExactly("a,b");
         assertThat(state.get(METHODS, "m").config().algorithms()).containsExactly("ES256");
+    }
+
+    @Test
+    void exportsLeewayAsNanoseconds() throws IOException {
+        var stateFile = new ByteArrayOutputStream();
+        ConsulExport.writeState(withAuthMethods(State.empty()), stateFile);
+
+        List<JsonNode> configs = new ArrayList<>();
+        StateFile.read(
+                new ByteArrayInputStream(stateFile.toByteArray()),
+                (type, row, bytes) -> configs.addAll(row.findValues("Config")));
+
+        assertThat(json(configs.getFirst().toString())).isEqualTo(json("""
+                {"JWKSURL":"https://nomad/keys","BoundIssuer":"nomad","BoundAudiences":["consul.io"],
+                 "ClaimMappings":{"nomad_service":"service"},"ClockSkewLeeway":10000000000}
+                """));
     }
 
     @Test
