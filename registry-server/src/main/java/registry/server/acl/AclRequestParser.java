@@ -174,6 +174,9 @@ public final class AclRequestParser {
         var parsed = token(request);
         AclToken token = parsed.token();
         requireMatchingId(request, token.accessorId(), "Token Accessor");
+        if (request.name().isEmpty()) {
+            return createToken(state, request);
+        }
         return () -> {
             AclToken current = requireToken(state, request);
             String id = current.accessorId();

@@ -167,6 +167,14 @@ final class AclEndpointTest {
     }
 
     @Test
+    void createsTokenIfPathEndsWithSlash() {
+        JsonNode created = write("PUT /v1/acl/token/", "", Map.of("Description", "new"));
+
+        assertThat(AclTables.token(test.state(), accessor(created)).description())
+                .isEqualTo("new");
+    }
+
+    @Test
     void combinesRulesOfPoliciesRolesAndIdentities() {
         policy("app", READ_APP);
         var localIdentity = new AclGrants.NodeIdentity("n1", "dc1");
