@@ -66,6 +66,9 @@ public final class ReportPublisher implements AutoCloseable {
      */
     private static final int MAX_DETAIL_BYTES = 128 * 1024;
 
+    /** The size to which a report is reduced. It is just below the default maximum size of a KV value. */
+    private static final int MAX_REPORT_BYTES = 500 * 1024;
+
     private final Path dataDir;
     private final Supplier<List<RegistryClient>> agents;
     private final Supplier<HaproxyReport> report;
@@ -209,7 +212,26 @@ public final class ReportPublisher implements AutoCloseable {
                 service.put("detailsOmitted", true).remove(DETAILS);
             }
         }
+        shorten(services, Json.write(bounded).length - MAX_REPORT_BYTES);
         return bounded;
+    }
+
+    /**
+     * Reduces the last services to one example of their failures. A report is largest during an outage. If the registry
+     * rejected it, the previous report would still count as current, and would hide the outage.
+     */
+    private static void shorten(ArrayNode services, int excessBytes) {
+        int savedBytes = 0;
+        for (int i = services.size() - 1; i >= 0 && savedBytes < excessBytes; i--) {
+            var service = (ObjectNode) services.get(i);
+            int bytesBefore = Json.write(service).length;
+            int omitted = service.get("omittedDifferences").intValue() + truncate(service.withArray("differences"), 1);
+            truncate(service.withArray("failingServers"), 1);
+            service.put("omittedDifferences", omitted)
+                    .put("detailsOmitted", true)
+                    .remove(DETAILS);
+            savedBytes += bytesBefore - Json.write(service).length;
+        }
     }
 
     /** Truncates the list, and returns the number of elements removed. */

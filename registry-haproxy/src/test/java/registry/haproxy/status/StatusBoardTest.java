@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -29,6 +30,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.HaproxyReport;
+import registry.api.HaproxyReport.Backend;
+import registry.api.HaproxyReport.Difference;
+import registry.api.HaproxyReport.Server;
+import registry.api.HaproxyReport.ServerState;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.task.Clock;
@@ -386,6 +391,26 @@ class StatusBoardTest {
         JsonNode web = report(config(1), 200, List.of()).path("services").path(0);
         assertThat(web.path("differences")).hasSize(20);
         assertThat(web.path("omittedDifferences").asInt()).isEqualTo(181);
+    }
+
+    @Test
+    void fitsReportInKvValueWhenAllInstancesOfManyServicesAreDown() {
+        var down = new Difference("node-12/orders-8080", "10.0.0.12:8080", ServerState.DOWN, "connection failed", true);
+        var server = new Server("srv1", down.server(), down.address(), ServerState.DOWN, 1);
+        Backend backend = Backend.of(b -> {
+            b.differences = Collections.nCopies(10, down);
+            b.servers = Collections.nCopies(10, server);
+        });
+
+        ObjectNode report =
+                ReportPublisher.bounded(HaproxyReport.of(r -> r.services = Collections.nCopies(300, backend)));
+
+        assertThat(Json.write(report).length).isLessThan(512 * 1024);
+        assertThat(report.path("services")).hasSize(300).allSatisfy(service -> {
+            int listed = service.path("differences").size();
+            assertThat(listed).isPositive();
+            assertThat(service.path("omittedDifferences").asInt()).isEqualTo(10 - listed);
+        });
     }
 
     /** A fake registry that supports only sessions and key/value writes. */
