@@ -405,12 +405,26 @@ public final class ConfigRenderer {
         if (service.failover().standby() != null) {
             // A check that default-server enables is meant for the instances, and could take this server down.
             // The server is thus always up, so a client that stuck to it would never return to the instances.
-            out.add("server %s %s no-check non-stick backup id %d"
+            out.add("server %s %s no-check non-stick backup id %d%s"
                     .formatted(
                             service.failover().backup(),
                             global.internalAddress(service.failover().standby()),
-                            BACKUP_ID));
+                            BACKUP_ID,
+                            needsHttp2ToBackup(service) ? " proto h2" : ""));
         }
+    }
+
+    /**
+     * Returns whether the backup's instances speak only HTTP/2. A detour through HTTP/1.1 would drop
+     * {@code :authority}, and would turn a gRPC error into a response without a status. The backup's frontend detects
+     * the protocol.
+     */
+    private boolean needsHttp2ToBackup(ServiceConfig service) {
+        ServiceConfig backup = service(service.failover().standby());
+        String options = section(backup).serverOptions(backup.servers().options());
+        return section(service).isHttp()
+                && section(backup).isHttp()
+                && CheckPolicy.hasOption(options, "(proto|alpn) h2");
     }
 
     /**

@@ -195,6 +195,23 @@ class ConfigRendererTest {
                 .allMatch(line -> line.endsWith(" hdr Host " + host));
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    http | proto h2                         | true
+                    http | ssl verify none alpn h2          | true
+                    http | ssl verify none alpn h2,http/1.1 | false
+                    tcp  | ssl verify none alpn h2          | false
+                    """)
+    void usesHttp2ToReachBackupThatSpeaksOnlyHttp2(String mode, String options, boolean usesHttp2) throws IOException {
+        ControllerConfig config =
+                config("  web: {bind: ':10090', backup: dc2, mode: %s, server_options: '%s'}".formatted(mode, options));
+
+        String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
+
+        assertThat(text).contains(" backup id " + ConfigRenderer.BACKUP_ID + (usesHttp2 ? " proto h2\n" : "\n"));
+        assertThat(Rendering.validate(config, text)).as(text).isNull();
+    }
+
     @Test
     void repeatsOnlyRulesWhoseEffectDoesNotReachBackupDatacenter() {
         ControllerConfig config = config("""
