@@ -278,9 +278,10 @@ final class Planner {
         return renderer.config().isBackupDatacenter(view.service().key());
     }
 
-    /** Returns whether an edit may give a backend requests for which other servers run now. */
+    /** Returns whether an edit may give a backend requests for which the last known worker has other servers. */
     private boolean takesOverRequests(View view) {
-        if (loaded == null || seen.worker() == null) {
+        Worker worker = seen.lastKnown();
+        if (loaded == null || worker == null) {
             return false;
         }
         ServiceConfig service = view.service();
@@ -293,7 +294,7 @@ final class Planner {
         }
         List<String> entryPoints = service.entryPoints();
         // HAProxy may have the backend as a section with the user's own servers.
-        return seen.worker().allServers().containsKey(service.key())
+        return worker.allServers().containsKey(service.key())
                 || renderer.config().frontends().stream()
                         .anyMatch(frontend -> service.key().equals(frontend.defaultService()))
                 || loaded.services().stream().anyMatch(old -> !Collections.disjoint(old.entryPoints(), entryPoints));

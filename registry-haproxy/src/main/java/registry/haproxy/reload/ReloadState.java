@@ -196,6 +196,9 @@ public final class ReloadState {
             next.verify(load, seen, now);
         } else if (wanted != null) {
             next.approach(Objects.requireNonNull(next.target), seen, now);
+        } else {
+            // An unfinished validation would keep a supervised HAProxy from being restarted.
+            next.phase = new Idle();
         }
         return next;
     }

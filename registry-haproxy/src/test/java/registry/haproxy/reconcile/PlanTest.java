@@ -135,6 +135,28 @@ class PlanTest {
                 .hasSize(waits ? 1 : 0);
     }
 
+    @Test
+    void stoppedHaproxyKeepsRunningConfigurationWhileEditWaitsForQuery() {
+        for (int pass = 0; pass < 100; pass++) {
+            pass(false);
+        }
+        renderer = EDITS.getLast();
+        assertThat(pass(false).reload().action()).isEqualTo(ReloadState.Action.VALIDATE);
+
+        ControllerConfig renamed = ConfigReader.parse(Path.of("/in.yaml"), "services: {shop: {bind: ':80'}}");
+        List<View> views = List.of(view(renamed.services().getFirst(), false, List.of()));
+        var written = new ConfigWriter.Written(loaded, null, null);
+        var stopped = new Observation(null, previous, false, true, null, written, new Validation(null));
+        for (int pass = 0; pass < 5; pass++) {
+            state = new Planner(new ConfigRenderer(renamed, HaproxyVersion.MIN_SUPPORTED), stopped, state, history)
+                    .plan(views, true, now)
+                    .reload();
+        }
+
+        assertThat(state.onDisk().version()).isEqualTo(loaded);
+        assertThat(state.isIdle()).as("a supervised HAProxy may start").isTrue();
+    }
+
     private static View view(ServiceConfig service, boolean isKnown, List<DesiredServer> instances) {
         Instant lastResponseAt = isKnown ? Instant.EPOCH : null;
         return new View(service, isKnown, instances, Set.of(), List.of(), Set.of(), lastResponseAt, null, null, false);
