@@ -103,6 +103,10 @@ write_local_json() {
     fi
 }
 
+local_json_is_current() {
+    printf '%s\n' "$CONSUL_LOCAL_CONFIG" | cmp -s - "$_registry_config_dir/local.json"
+}
+
 # Select the command: the agent, another subcommand of registry, or any other program.
 _registry_program=
 case ${1-} in
@@ -121,6 +125,11 @@ if [ "$1" != agent ]; then
         exec_unprivileged registry "$@"
     fi
     exec registry "$@"
+fi
+
+# An earlier container may have left its value in a mounted directory, from which the agent would load it too.
+if [ -n "${CONSUL_LOCAL_CONFIG-}" ] && [ -f "$_registry_config_dir/local.json" ] && ! local_json_is_current; then
+    write_local_json
 fi
 
 if should_drop_privileges; then
@@ -156,8 +165,7 @@ fi
 ensure_temp_dir
 
 # Each flag is prepended, so that the flags on the container's command line come last and take precedence.
-if [ -n "${CONSUL_LOCAL_CONFIG-}" ] \
-    && ! printf '%s\n' "$CONSUL_LOCAL_CONFIG" | cmp -s - "$_registry_config_dir/local.json"; then
+if [ -n "${CONSUL_LOCAL_CONFIG-}" ] && ! local_json_is_current; then
     # The value is passed as a file, because -hcl would take precedence over all other flags.
     _registry_local_config=$(mktemp --suffix=.json) \
         || fail "cannot write CONSUL_LOCAL_CONFIG to a file: mount a writable volume at $_registry_data_dir or a tmpfs at /tmp"

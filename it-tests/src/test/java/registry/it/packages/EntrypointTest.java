@@ -177,6 +177,19 @@ class EntrypointTest {
         assertThat(result.err()).contains("cannot write CONSUL_LOCAL_CONFIG");
     }
 
+    /** Consul's image leaves this file in a mounted configuration directory. */
+    @Test
+    void replacesLocalConfigOfEarlierContainer() throws IOException {
+        Path file = Files.writeString(config.resolve("local.json"), "{\"enable_script_checks\": true}\n");
+        environment.put("TMPDIR", directory.toString());
+        environment.put("CONSUL_LOCAL_CONFIG", "{}");
+
+        String commandLine = commandLine("agent");
+
+        assertThat(file).hasContent("{}");
+        assertThat(commandLine).isEqualTo("<registry><agent><DATA><CONFIG>");
+    }
+
     /** Uses every lowercase word of the script as a name, so that new variables are covered too. */
     @ParameterizedTest
     @CsvSource({"agent", "env"})
