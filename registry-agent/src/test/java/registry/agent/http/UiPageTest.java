@@ -45,6 +45,8 @@ class UiPageTest {
                     .isEqualTo("./../../#/services/web");
             assertThat(api.send("GET", "/ui/dc2/kv/name/edit").header("Location"))
                     .isEqualTo("./../../../?dc=dc2#/key/name");
+            assertThat(api.send("GET", "/ui/dc1").header("Location")).isEqualTo("./#/");
+            assertThat(api.send("GET", "/ui/services").header("Location")).isEqualTo("./#/services");
             assertThat(api.send("GET", "/ui/services/web").header("Location")).isEqualTo("./../#/web");
             assertThat(api.send("GET", "/").header("Location")).isEqualTo("ui/");
             // Uptime monitors send HEAD requests.

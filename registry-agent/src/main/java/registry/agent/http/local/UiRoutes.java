@@ -58,8 +58,9 @@ final class UiRoutes {
             // Redirect a URL of Consul's UI, such as /ui/DATACENTER/services/web, to the same page
             // in this UI, such as /ui/#/services/web.
             String up = "../".repeat((int) rest.chars().filter(c -> c == '/').count());
-            String page = PercentEncoding.path(pageOf(rest.substring(rest.indexOf('/') + 1)));
-            return ApiResponse.empty(302).with("Location", "./" + up + datacenterQuery(rest) + "#/" + page);
+            String page = isOwnDatacenter(rest) ? "" : pageOf(rest.substring(rest.indexOf('/') + 1));
+            String location = "./" + up + datacenterQuery(rest) + "#/" + PercentEncoding.path(page);
+            return ApiResponse.empty(302).with("Location", location);
         }
         UiDocument current = document();
         ApiResponse response = current.etag().equals(request.header("If-None-Match"))
@@ -75,9 +76,12 @@ final class UiRoutes {
     /** Returns the query that selects the datacenter in a path of Consul's UI, unless it is the agent's own. */
     private String datacenterQuery(String path) {
         Matcher page = CONSUL_PAGE.matcher(path);
-        boolean isRemote = page.matches()
-                && !page.group(1).equalsIgnoreCase(current.get().node().datacenter());
+        boolean isRemote = page.matches() && !isOwnDatacenter(page.group(1));
         return isRemote ? "?dc=" + PercentEncoding.query(page.group(1)) : "";
+    }
+
+    private boolean isOwnDatacenter(String name) {
+        return name.equalsIgnoreCase(current.get().node().datacenter());
     }
 
     /** Translates a path of Consul's UI if this UI has another path for the same page. */
