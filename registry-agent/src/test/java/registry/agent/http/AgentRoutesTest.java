@@ -198,6 +198,19 @@ class AgentRoutesTest {
                 .contains(servedAs);
     }
 
+    @ParameterizedTest
+    @CsvSource({"max_stale=1s, leader", "max_stale=1m, stale"})
+    void reportsConsistencyOfReadThatMaxStaleRepeats(String query, String effective) throws IOException {
+        api.close();
+        api = new TestApi(
+                TestApi.config("{}"),
+                request -> ApiResponse.json(Json.write("")).with(new ApiResponse.QueryMeta(false, 1, true, 5_000)));
+        api.http.start();
+
+        assertThat(api.send("GET", "/v1/catalog/nodes?" + query).header("X-Consul-Effective-Consistency"))
+                .isEqualTo(effective);
+    }
+
     @Test
     void selfReportsTheTelemetrySettingsThatNetdataReads() throws IOException {
         assertThat(get("/v1/agent/self").at("/DebugConfig/Telemetry"))

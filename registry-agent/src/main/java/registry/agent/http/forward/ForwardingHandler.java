@@ -179,7 +179,11 @@ final class ForwardingHandler {
     }
 
     /** A parsed read request. */
-    private record Read(boolean discovery, ReadOptions options, ServerRequest request) {}
+    private record Read(boolean discovery, ReadOptions options, ServerRequest request) {
+        Read onLeader() {
+            return new Read(discovery, options.onLeader(), request.with(Consistency.DEFAULT));
+        }
+    }
 
     /** Returns the client for the datacenter that the request selects. */
     ServerClient servers(ApiRequest request) {
@@ -201,11 +205,12 @@ final class ForwardingHandler {
         // At this point, any cached response is too stale to use. A blocking query that got such a
         // response has already waited in the cache, so it must not wait again on the server.
         ServerRequest request = cached == null ? read.request() : read.request().waiting(0, Duration.ZERO);
-        ApiResponse response = queryServers(request, maxStale);
+        ApiResponse first = queryServers(request);
+        ApiResponse response = repeatIfTooOld(serverClient, request, first, maxStale);
         if (cacheable) {
             agentCache.put(client, serverClient, read.request(), response);
         }
-        return toHttpResponse(read, response, !cacheable);
+        return toHttpResponse(isTooOld(first, maxStale) ? read.onLeader() : read, response, !cacheable);
     }
 
     /**
@@ -245,7 +250,7 @@ final class ForwardingHandler {
         return maxStale.isPositive() && response.lastContactMillis() > maxStale.toMillis();
     }
 
-    private ApiResponse queryServers(ServerRequest request, Duration maxStale) throws InterruptedException {
+    private ApiResponse queryServers(ServerRequest request) throws InterruptedException {
         ApiResponse response;
         try {
             response = serverClient.call(request);
@@ -258,7 +263,7 @@ final class ForwardingHandler {
             response = serverClient.call(request.waiting(request.minIndex(), MIN_WAIT_TIME), FINAL_READ_TIMEOUT);
             Thread.currentThread().interrupt();
         }
-        return repeatIfTooOld(serverClient, request, response, maxStale);
+        return response;
     }
 
     /** Returns the response, or repeats a stale read on the leader if the response exceeds {@code max_stale}. */

@@ -33,6 +33,11 @@ public record ReadOptions(Consistency consistency, Duration maxStale, boolean ca
         };
     }
 
+    /** Returns the options that apply when a stale read is repeated on the leader. */
+    public ReadOptions onLeader() {
+        return new ReadOptions(Consistency.DEFAULT, Duration.ZERO, cached, minIndex, maxWait);
+    }
+
     /**
      * Parses the options of a request.
      *
