@@ -672,6 +672,18 @@ class MainTest {
         assertThat(line.run("import", directory.toString()).code()).isZero();
     }
 
+    /** With the operator's token, the checks would stop reaching the catalog when that token is deleted. */
+    @Test
+    void importKeepsTokenOfService() throws IOException {
+        Files.createDirectory(directory.resolve("services"));
+        write("services/web", "{\"Token\": \"own\", \"Service\": {\"Service\": \"web\"}}");
+        line.on("PUT /v1/agent/service/register", 200, "");
+
+        assertThat(line.run("import", "-token=operator", directory.toString()).code())
+                .isZero();
+        assertThat(line.requests()).anyMatch(request -> request.contains("\"Token\":\"own\""));
+    }
+
     // Connection settings.
 
     /** Each token names its source. An empty string stands for an empty file or value. */
