@@ -116,10 +116,27 @@ public record ConfigTemplate(String text) {
             throw new InvalidConfigException(problems);
         }
         if (!global) {
-            int end = sections.lastIndexOf("global") + 1;
+            int end = endOfGlobalSection(lines, sections);
             lines.addAll(end, end == 0 ? List.of("global", "@global") : List.of("@global"));
         }
         return new ConfigTemplate(String.join("\n", lines));
+    }
+
+    /**
+     * Returns the index after the last global section, or 0 if there is none. An {@code .if} block that opens in that
+     * section and continues in the next is left out.
+     */
+    private static int endOfGlobalSection(List<String> lines, List<String> sections) {
+        int end = sections.lastIndexOf("global") + 1;
+        int depth = 0;
+        for (int i = end - 1; i >= 0 && sections.get(i).equals("global"); i--) {
+            depth += (int) (count(lines.get(i), ".endif") - count(lines.get(i), ".if "));
+            if (depth < 0) {
+                end = i;
+                depth = 0;
+            }
+        }
+        return end;
     }
 
     /** Returns, for each line, the header of the section that contains it, such as {@code listen web}. */

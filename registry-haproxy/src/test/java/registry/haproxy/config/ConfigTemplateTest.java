@@ -55,6 +55,9 @@ class ConfigTemplateTest {
             quoteCharacter = '`',
             value = {
                 "`global\n  daemon\n\ndefaults\n`,`global\n  daemon\n\n@global\ndefaults\n`",
+                "`global\n.if 0\ndefaults\n.endif`,`global\n@global\n.if 0\ndefaults\n.endif`",
+                "`global\n.if 0\n.endif\n.if 0\n.if 1\nring`,`global\n.if 0\n.endif\n@global\n.if 0\n.if 1\nring`",
+                "`.if 1\nglobal\n  daemon\nlisten a\n.endif`,`.if 1\nglobal\n  daemon\n@global\nlisten a\n.endif`",
                 "`listen a\n`,`global\n@global\nlisten a\n`",
                 "`global # x\n  @global\n  daemon`,`global # x\n  @global\n  daemon`"
             })
