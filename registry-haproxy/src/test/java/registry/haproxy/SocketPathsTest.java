@@ -72,6 +72,16 @@ class SocketPathsTest {
         }
     }
 
+    @Test
+    void rejectsRouteMapThatRuntimeApiCannotName() {
+        Path file = Path.of("/home/a;b/in.yaml");
+        String text = "{data_dir: data, services: {web: {bind: ':80'}}%s}";
+
+        ConfigReader.parse(file, text.formatted(""));
+        assertThatThrownBy(() -> ConfigReader.parse(file, text.formatted(", frontends: {main: {bind: ':81'}}")))
+                .hasMessageContainingAll("data_dir", "/home/a;b/data");
+    }
+
     private String nameForLength(int pathLength) {
         return "x".repeat(pathLength - directory.toString().length() - 1);
     }

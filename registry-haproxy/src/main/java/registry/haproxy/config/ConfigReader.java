@@ -257,6 +257,13 @@ public final class ConfigReader {
         if (tls != null && tls.key() != null && tls.certificate() == null) {
             document.addError("agents_tls.key", "requires agents_tls.certificate");
         }
+        // The paths of the route maps appear in commands of the runtime API.
+        if (!config.frontends().isEmpty() && !config.dataDir().toString().matches("[!-~&&[^;]]+")) {
+            document.addError(
+                    "data_dir",
+                    "with frontends, expected an ASCII path without spaces or \";\", found \"%s\"; set an absolute path"
+                            .formatted(config.dataDir()));
+        }
         Map<String, String> owners = new HashMap<>();
         Set<String> frontendKeys = new HashSet<>();
         for (FrontendConfig frontend : config.frontends()) {
