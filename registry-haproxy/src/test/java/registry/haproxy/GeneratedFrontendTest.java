@@ -103,7 +103,8 @@ final class GeneratedFrontendTest extends ControllerFixture {
                 "if !{ ssl_fc }",
                 "unless { ssl_fc }",
                 "if { query -m str a or b } || !{ ssl_fc } # if plain",
-                "if METH_POST or !{ ssl_fc }"
+                "if METH_POST or !{ ssl_fc }",
+                "if METH_POST OR !{ ssl_fc }"
             })
     void appliesRedirectOnceInBackupDatacenter(String condition) throws Exception {
         Path certificate = directory.resolve("both.pem");

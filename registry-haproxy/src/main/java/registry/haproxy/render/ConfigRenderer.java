@@ -60,7 +60,7 @@ public final class ConfigRenderer {
             "\\s*(http-request|http-response|http-after-response)\\s++(?!set-timeout|set-var|disable-l7-retry).*");
 
     /** A word that starts a condition or one of its alternatives, unless it is a value in an anonymous ACL. */
-    private static final Pattern CONDITION_WORD = Pattern.compile("\\s(if|unless|or|\\|\\|)(?=\\s)(?![^{]*\\s})");
+    private static final Pattern CONDITION_WORD = Pattern.compile("\\s(if|unless|[oO][rR]|\\|\\|)(?=\\s)(?![^{]*\\s})");
 
     private static final Pattern INSERTED_COOKIE = Pattern.compile("^\\s*cookie\\s+\\S+(?=.*\\sinsert\\b)");
 
