@@ -268,14 +268,21 @@ final class Planner {
         }
         if (!hasWaited) {
             isReloadPostponed = true;
-        } else if ((seen.isTakeover() && !isBackupDatacenter(view)) || takesOverRequests(view)) {
+        } else if (!isUnusableBackupDatacenter(view) && (seen.isTakeover() || takesOverRequests(view))) {
             postponeReload(
                     view.service().key() + ": the reload is postponed until the query for this backend succeeds");
         }
     }
 
-    private boolean isBackupDatacenter(View view) {
-        return renderer.config().isBackupDatacenter(view.service().key());
+    /** Returns whether a backup datacenter has no server up, in which case a reload loses nothing by emptying it. */
+    private boolean isUnusableBackupDatacenter(View view) {
+        String key = view.service().key();
+        Worker worker = seen.lastKnown();
+        return renderer.config().isBackupDatacenter(key)
+                && (seen.isTakeover()
+                        || worker == null
+                        || worker.allServers().getOrDefault(key, List.of()).stream()
+                                .noneMatch(slot -> slot.isInService() && slot.isUp()));
     }
 
     /** Returns whether an edit may give a backend requests for which the last known worker has other servers. */

@@ -30,6 +30,7 @@ import registry.haproxy.reload.Observation;
 import registry.haproxy.reload.Observation.Validation;
 import registry.haproxy.reload.ReloadState;
 import registry.haproxy.render.ConfigRenderer;
+import registry.haproxy.render.HeldSelectors;
 import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.MasterCli.Processes;
 import registry.haproxy.runtime.Slot;
@@ -155,6 +156,32 @@ class PlanTest {
 
         assertThat(state.onDisk().version()).isEqualTo(loaded);
         assertThat(state.isIdle()).as("a supervised HAProxy may start").isTrue();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, true", "false, false"})
+    void editWaitsForUnreachableBackupDatacenterOnlyIfItHasServerUp(boolean hasServer, boolean waits) {
+        String text = "services: {web: {bind: ':80', backup: dc2, tags: [%s], backend: [retries %d]}}";
+        renderer = new ConfigRenderer(
+                ConfigReader.parse(Path.of("/in.yaml"), text.formatted("blue", 1)), HaproxyVersion.MIN_SUPPORTED);
+        desired.put("web-dc2", hasServer ? List.of(instance(2)) : List.of());
+        for (int pass = 0; pass < 100; pass++) {
+            pass(false);
+        }
+
+        ControllerConfig edited = ConfigReader.parse(Path.of("/in.yaml"), text.formatted("green", 2));
+        List<View> views = new ArrayList<>();
+        edited.services().forEach(service -> views.add(view(service, service.key().equals("web"), List.of())));
+        for (ServiceConfig held : HeldSelectors.of(state.running(), edited.services())) {
+            String key = HeldSelectors.watchKey(state.running(), held.key());
+            views.add(view(held.withKey(key), true, desired.get(held.key())));
+        }
+        var written = new ConfigWriter.Written(loaded, null, null);
+        var seen = new Observation(previous, previous, false, true, null, written, null);
+        Plan plan = new Planner(new ConfigRenderer(edited, HaproxyVersion.MIN_SUPPORTED), seen, state, history)
+                .plan(views, true, now);
+
+        assertThat(plan.isReloadPostponed()).isEqualTo(waits);
     }
 
     private static View view(ServiceConfig service, boolean isKnown, List<DesiredServer> instances) {
