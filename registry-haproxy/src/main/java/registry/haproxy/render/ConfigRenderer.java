@@ -410,21 +410,26 @@ public final class ConfigRenderer {
                             service.failover().backup(),
                             global.internalAddress(service.failover().standby()),
                             BACKUP_ID,
-                            needsHttp2ToBackup(service) ? " proto h2" : ""));
+                            protocolToBackup(service)));
         }
     }
 
     /**
-     * Returns whether the backup's instances speak only HTTP/2. A detour through HTTP/1.1 would drop
-     * {@code :authority}, and would turn a gRPC error into a response without a status. The backup's frontend detects
-     * the protocol.
+     * Returns the {@code proto} option of the server that leads to a backup, or an empty string. It selects HTTP/2 if
+     * the backup's instances speak only that. A detour through HTTP/1.1 would drop {@code :authority}, and would turn a
+     * gRPC error into a response without a status. The backup's frontend detects the protocol.
      */
-    private boolean needsHttp2ToBackup(ServiceConfig service) {
+    private String protocolToBackup(ServiceConfig service) {
         ServiceConfig backup = service(service.failover().standby());
+        if (!section(service).isHttp() || !section(backup).isHttp()) {
+            return "";
+        }
+        if (section(service).last("http-reuse").orElse("").equals("http-reuse always")) {
+            // In HAProxy 2.6, an HTTP/2 connection hangs if it gets a second request before its PROXY header is sent.
+            return " proto h1";
+        }
         String options = section(backup).serverOptions(backup.servers().options());
-        return section(service).isHttp()
-                && section(backup).isHttp()
-                && CheckPolicy.hasOption(options, "(proto|alpn) h2");
+        return CheckPolicy.hasOption(options, "(proto|alpn) h2") ? " proto h2" : "";
     }
 
     /**

@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.haproxy.RealHaproxy;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
@@ -209,6 +210,21 @@ class ConfigRendererTest {
         String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
 
         assertThat(text).contains(" backup id " + ConfigRenderer.BACKUP_ID + (usesHttp2 ? " proto h2\n" : "\n"));
+        assertThat(Rendering.validate(config, text)).as(text).isNull();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "server_options: proto h2, backend: [http-reuse always]",
+                "backend: [http-reuse always, default-server proto h2]"
+            })
+    void usesHttp1ToReachBackupIfConnectionsAreAlwaysReused(String settings) throws IOException {
+        ControllerConfig config = config("  web: {bind: ':10090', backup: dc2, %s}".formatted(settings));
+
+        String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
+
+        assertThat(text).contains(" backup id " + ConfigRenderer.BACKUP_ID + " proto h1\n");
         assertThat(Rendering.validate(config, text)).as(text).isNull();
     }
 
