@@ -433,7 +433,8 @@ final class ConfigEditsTest extends ControllerFixture {
 
     /** Each fault contains a new number, so that it results in a new configuration version. */
     private ControllerConfig parse(Config config, Fault fault) {
-        var text = new StringBuilder("""
+        var text = new StringBuilder(
+                """
                         agents: %s
                         data_dir: data
                         haproxy: {config: haproxy.cfg, socket: ha.sock, master_socket: master.sock, binary: %s, stats_page: "%s"}

@@ -69,8 +69,8 @@ public final class StatusMonitor implements AutoCloseable {
     }
 
     /**
-     * Records the result of a pass. The first call starts the loop. A new configuration is reported immediately, because
-     * the report of the previous one would suggest that an edit has been applied.
+     * Records the result of a pass. The first call starts the loop. A new configuration is reported immediately,
+     * because the report of the previous one would suggest that an edit has been applied.
      */
     public void update(PassResult pass) {
         PassResult previous = latest;

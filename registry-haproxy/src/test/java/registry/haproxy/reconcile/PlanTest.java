@@ -171,7 +171,8 @@ class PlanTest {
 
         ControllerConfig edited = ConfigReader.parse(Path.of("/in.yaml"), text.formatted("green", 2));
         List<View> views = new ArrayList<>();
-        edited.services().forEach(service -> views.add(view(service, service.key().equals("web"), List.of())));
+        edited.services()
+                .forEach(service -> views.add(view(service, service.key().equals("web"), List.of())));
         for (ServiceConfig held : HeldSelectors.of(state.running(), edited.services())) {
             String key = HeldSelectors.watchKey(state.running(), held.key());
             views.add(view(held.withKey(key), true, desired.get(held.key())));

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The {@code Config} of a JWT auth method, with the fields of Consul's {@code jwt} type. For each leeway setting, null
- * or zero selects the default, and a negative value means no leeway. As in Consul, a string can stand for a
- * list with one element.
+ * or zero selects the default, and a negative value means no leeway. As in Consul, a string can stand for a list with
+ * one element.
  *
  * @param publicKeys the PEM-encoded public keys, or an empty list if the keys come from {@code jwksUrl}
  * @param jwksCaCert the PEM-encoded CA certificates that are trusted for {@code jwksUrl}, or an empty string to use the
