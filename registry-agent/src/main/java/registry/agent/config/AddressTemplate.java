@@ -221,7 +221,7 @@ record AddressTemplate(String key, HostDefaults host) {
         };
     }
 
-    /** As in go-sockaddr, a list of networks or RFCs is in order of preference. */
+    /** Returns the matching addresses. As in go-sockaddr, a list of networks or RFCs is in order of preference. */
     private List<HostAddress> include(String name, String argument, List<HostAddress> addresses) {
         boolean isOrdered = name.matches("(?i)network|rfcs?");
         return (isOrdered ? Stream.of(argument.split("\\|", -1)) : Stream.of(argument))
@@ -258,7 +258,7 @@ record AddressTemplate(String key, HostDefaults host) {
         };
     }
 
-    /** As in go-sockaddr, any one flag selects an address, except that {@code up} adds nothing to {@code loopback}. */
+    /** Matches an address with any of the flags. As in go-sockaddr, {@code up} adds nothing to {@code loopback}. */
     private Predicate<HostAddress> flags(List<String> names) {
         return names.stream()
                 .filter(name -> !name.equals("up") || !names.contains("loopback"))

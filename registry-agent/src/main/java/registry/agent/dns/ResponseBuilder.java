@@ -27,7 +27,7 @@ final class ResponseBuilder {
     final int rcode;
     final boolean authoritative;
 
-    /** The limit because of which answers were omitted. */
+    /** The limit that caused answers to be omitted. */
     Limit exceededLimit = Limit.NONE;
 
     ResponseBuilder() {

@@ -64,7 +64,7 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
         throw new IOException("%s redirected more than %d times".formatted(redacted(url), MAX_REDIRECTS));
     }
 
-    /** As in Consul, an empty value selects the default. */
+    /** Returns a setting, or the default if it is missing or empty, as in Consul. */
     private String setting(String name, String defaultValue) {
         String value = config.path(name).asText("");
         return value.isEmpty() ? defaultValue : value;
