@@ -3,11 +3,14 @@ package registry.it.compatibility;
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
@@ -30,7 +33,6 @@ import org.xbill.DNS.Rcode;
 import org.xbill.DNS.Record;
 import org.xbill.DNS.SRVRecord;
 import org.xbill.DNS.Section;
-import org.xbill.DNS.SimpleResolver;
 import org.xbill.DNS.Type;
 import registry.common.net.IpAddresses;
 import registry.it.fixture.AgentPorts;
@@ -129,10 +131,7 @@ final class DnsComparisonIT {
             Message query = Message.newQuery(Record.newRecord(name, question.type(), DClass.IN));
             var address = new InetSocketAddress(InetAddress.getLoopbackAddress(), dnsPort);
             if (size == TCP) {
-                var resolver = new SimpleResolver(address);
-                resolver.setTCP(true);
-                resolver.setTimeout(WAIT_TIMEOUT);
-                return resolver.send(query);
+                return askOverTcp(query, address);
             }
             if (size != NO_EDNS) {
                 query.addRecord(new OPTRecord(size, 0, 0), Section.ADDITIONAL);
@@ -145,6 +144,19 @@ final class DnsComparisonIT {
                 var packet = new DatagramPacket(new byte[Message.MAXLENGTH], Message.MAXLENGTH);
                 socket.receive(packet);
                 return new Message(Arrays.copyOf(packet.getData(), packet.getLength()));
+            }
+        }
+
+        /** Uses a new connection, whereas dnsjava's resolver reuses one that Consul closes after 128 queries. */
+        private static Message askOverTcp(Message query, InetSocketAddress address) throws IOException {
+            try (var socket = new Socket(address.getAddress(), address.getPort())) {
+                socket.setSoTimeout((int) WAIT_TIMEOUT.toMillis());
+                byte[] wire = query.toWire();
+                var framed = ByteBuffer.allocate(Short.BYTES + wire.length);
+                socket.getOutputStream()
+                        .write(framed.putShort((short) wire.length).put(wire).array());
+                var in = new DataInputStream(socket.getInputStream());
+                return new Message(in.readNBytes(in.readUnsignedShort()));
             }
         }
 
