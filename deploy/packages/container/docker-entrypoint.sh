@@ -107,6 +107,15 @@ local_json_is_current() {
     printf '%s\n' "$CONSUL_LOCAL_CONFIG" | cmp -s - "$_registry_config_dir/local.json"
 }
 
+# Succeeds if the agent loads local.json. For "consul agent", that depends on its flags, which are the arguments.
+loads_local_json() {
+    case "$* " in
+        *-config-dir[=\ ]"$_registry_config_dir "* | *-config-dir[=\ ]"$_registry_config_dir/ "*) ;;
+        *-config-file[=\ ]"$_registry_config_dir/local.json "*) ;;
+        *) [ -z "$_registry_program" ] ;;
+    esac
+}
+
 # Select the command: the agent, another subcommand of registry, or any other program.
 _registry_program=
 case ${1-} in
@@ -144,7 +153,6 @@ _registry_uses_data_dir=yes
 # As in Consul's image, "consul agent" names its own directories. Our flag would override data_dir in its files.
 if [ -n "$_registry_program" ]; then
     _registry_uses_data_dir=
-    _registry_config_dir=
 fi
 for _registry_argument; do
     case $_registry_argument in
@@ -165,14 +173,14 @@ fi
 ensure_temp_dir
 
 # Each flag is prepended, so that the flags on the container's command line come last and take precedence.
-if [ -n "${CONSUL_LOCAL_CONFIG-}" ] && ! local_json_is_current; then
+if [ -n "${CONSUL_LOCAL_CONFIG-}" ] && ! { loads_local_json "$@" && local_json_is_current; }; then
     # The value is passed as a file, because -hcl would take precedence over all other flags.
     _registry_local_config=$(mktemp --suffix=.json) \
         || fail "cannot write CONSUL_LOCAL_CONFIG to a file: mount a writable volume at $_registry_data_dir or a tmpfs at /tmp"
     printf '%s\n' "$CONSUL_LOCAL_CONFIG" >"$_registry_local_config"
     set -- -config-file "$_registry_local_config" "$@"
 fi
-if [ -d "$_registry_config_dir" ]; then
+if [ -z "$_registry_program" ] && [ -d "$_registry_config_dir" ]; then
     set -- -config-dir "$_registry_config_dir" "$@"
 fi
 # shellcheck disable=SC2086

@@ -190,6 +190,28 @@ class EntrypointTest {
         assertThat(commandLine).isEqualTo("<registry><agent><DATA><CONFIG>");
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "-config-dir CONFIG, true",
+        "--config-dir=CONFIG/ -server, true",
+        "-config-file=CONFIG/local.json, true",
+        "-config-file=CONFIG/server.json, false",
+        "-config-dir CONFIG/services, false",
+        "-server, false"
+    })
+    void providesLocalConfigOnceToConsulAgent(String flags, boolean namesLocalJson) throws IOException {
+        Files.writeString(config.resolve("local.json"), "{}\n");
+        environment.put("TMPDIR", directory.toString());
+        environment.put("CONSUL_LOCAL_CONFIG", "{}");
+        String command = "consul agent " + flags.replace("CONFIG", config.toString());
+
+        String commandLine = commandLine(command.split(" "));
+
+        assertThat(commandLine.contains("<-config-file><"))
+                .as("adds a file: %s", commandLine)
+                .isEqualTo(!namesLocalJson);
+    }
+
     /** Uses every lowercase word of the script as a name, so that new variables are covered too. */
     @ParameterizedTest
     @CsvSource({"agent", "env"})
