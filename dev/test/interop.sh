@@ -232,13 +232,12 @@ event "cli-deploy" { policy = "write" } node_prefix "" { policy = "read" } agent
         terraform) echo 'service "terraform-db" { policy = "write" } node "terraform-outside" { policy = "write" }
 key_prefix "terraform/" { policy = "write" } key_prefix "terraform-state" { policy = "write" }
 session_prefix "" { policy = "write" } query "terraform-db" { policy = "write" }' ;;
-        prometheus | traefik | vault) documented "$1" 'policy = ' ;;
         nomad) echo 'key_prefix "traefik/" { policy = "read" }' ;;
         patroni) echo 'key_prefix "service/" { policy = "write" } session_prefix "" { policy = "write" } service "rows" { policy = "write" }' ;;
     esac
 }
 
-# Creates the token of a client. A client without ACL rules, such as a DNS resolver, gets no token; the anonymous
+# Creates the token of a client. A client that needs no ACL rules, such as a DNS resolver, gets no token; the anonymous
 # token gets the DNS permissions instead. python3-consul, Ansible and Nomad's templates omit the token from some
 # requests, so their token also becomes the agent's default token.
 grant() {
@@ -247,7 +246,10 @@ grant() {
     export CLIENT_RULES
     CLIENT_RULES=$(rules "$1")
     CLIENT_TOKEN=$(cat /proc/sys/kernel/random/uuid)
-    if [ -n "$CLIENT_RULES" ]; then
+    if [[ $1 =~ ^(prometheus|traefik|vault)$ ]]; then
+        # The last command in the client's guide prints the secret.
+        CLIENT_TOKEN=$(set -o pipefail; run_documented "$1" 'acl policy create' | tail -1)
+    elif [ -n "$CLIENT_RULES" ]; then
         # shellcheck disable=SC2086 # $templates is a list.
         $acl policy create -token "$OPERATOR_TOKEN" -name "${1//./-}" -rules "$CLIENT_RULES" &&
             $acl token create -token "$OPERATOR_TOKEN" -secret "$CLIENT_TOKEN" -policy-name "${1//./-}" $templates
