@@ -463,8 +463,7 @@ public class MembershipProtocol {
                 requestRefutation(member);
             }
         } else if (member != null && hasReconnected) {
-            // When two processes connect to each other simultaneously, one connection is closed
-            // and its messages may be lost. Compare the member tables to recover the lost updates.
+            // The closed connection may have lost messages. Compare the member tables to recover their updates.
             dissemination.compare(member);
         }
     }

@@ -1,5 +1,6 @@
 package registry.agent.gossip.transport;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.DataInput;
 import java.io.DataInputStream;
 import java.io.EOFException;
@@ -7,6 +8,12 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -14,8 +21,9 @@ import org.jgroups.Address;
 import org.jgroups.BytesMessage;
 import org.jgroups.Event;
 import org.jgroups.Message;
+import org.jgroups.PhysicalAddress;
 import org.jgroups.blocks.cs.Connection;
-import org.jgroups.protocols.TCP;
+import org.jgroups.protocols.BasicTCP;
 import org.jgroups.stack.IpAddress;
 import org.jgroups.util.UUID;
 import org.jgroups.util.Util;
@@ -29,11 +37,11 @@ import registry.common.limit.MemoryBudget;
 import registry.common.util.ByteArrays;
 
 /**
- * The JGroups TCP transport, with two changes: sending never blocks, and incoming messages have a size limit and a read
- * timeout. The JGroups sender threads are not used, because the sockets from {@link GossipSockets} queue outgoing data
- * themselves.
+ * The JGroups TCP transport, with three changes: sending never blocks, a peer can have {@linkplain GossipConnections
+ * several connections}, and incoming messages have a size limit and a read timeout. The JGroups sender threads are not
+ * used, because the sockets from {@link GossipSockets} queue outgoing data themselves.
  */
-public final class GossipTcp extends TCP {
+public final class GossipTcp extends BasicTCP {
     /**
      * The type of the event that is passed up the stack when a connection has closed or could not be opened. Its
      * argument is a {@link ProtocolEvent}.
@@ -62,33 +70,80 @@ public final class GossipTcp extends TCP {
      */
     private static final long IDLE_TIMEOUT_MILLIS = 300_000;
 
+    /** Large enough to send a typical message together with its length. */
+    private static final int OUTPUT_BUFFER_BYTES = 8 << 10;
+
     /** The time allowed for reading a message body once its length has arrived. Tests reduce it. */
     volatile long readTimeoutMillis = 10_000;
 
     private final ClientQuota largeMessages = MemoryBudget.AUXILIARY.newQuota();
 
+    /** The messages that wait for the next connection attempt. A peer has an entry while a thread connects to it. */
+    @GuardedBy("this")
+    private final Map<Address, List<Message>> unsent = new HashMap<>();
+
+    /** Null until the transport has started. */
+    private volatile @Nullable GossipConnections connections;
+
     GossipTcp(GossipConfig config, GossipSockets sockets) {
         setSocketFactory(sockets);
         setBindAddress(config.endpoint().bind());
         setBindPort(config.endpoint().port());
-        setPortRange(0);
         setExternalAddr(config.endpoint().advertise());
         setBundlerType("no-bundler"); // Sending never blocks, so no sender thread is needed.
         // Handle messages on the reader thread, because the handler only decodes and queues them.
         setMessageProcessingPolicy("direct");
-        logDetails(false);
-        setSockConnTimeout(CONNECT_TIMEOUT_MILLIS);
-        setBufferedInputStreamSize(0); // The gossip sockets have their own input buffers.
         getThreadPool().setMinThreads(0).setMaxThreads(200);
         time_service_interval = CLOCK_INTERVAL_MILLIS;
-        setConnExpireTime(IDLE_TIMEOUT_MILLIS);
-        setReaperInterval(IDLE_TIMEOUT_MILLIS / 2);
     }
 
     @Override
     public void init() throws Exception {
         super.init();
         getDiagnosticsHandler().setEnabled(false);
+    }
+
+    @Override
+    public void start() throws Exception {
+        var bound = new GossipConnections(this);
+        bound.setBufferedInputStreamSize(0) // The gossip sockets have their own input buffers.
+                .setBufferedOutputStreamSize(OUTPUT_BUFFER_BYTES)
+                .usePeerConnections(true)
+                .receiver(this)
+                .timeService(time_service)
+                .socketConnectionTimeout(CONNECT_TIMEOUT_MILLIS)
+                .tcpNodelay(true)
+                .connExpireTimeout(IDLE_TIMEOUT_MILLIS)
+                .reaperInterval(IDLE_TIMEOUT_MILLIS / 2)
+                .log(log)
+                .logDetails(false)
+                .addConnectionListener(this);
+        connections = bound;
+        super.start();
+    }
+
+    @Override
+    protected void handleConnect() throws Exception {
+        connections().start();
+        connected = true;
+        super.handleConnect();
+    }
+
+    @Override
+    protected void handleDisconnect() {
+        super.handleDisconnect();
+        connected = false;
+        connections().stop();
+    }
+
+    @Override
+    public void stop() {
+        super.stop();
+        Util.close(connections);
+    }
+
+    GossipConnections connections() {
+        return Objects.requireNonNull(connections);
     }
 
     /**
@@ -100,16 +155,37 @@ public final class GossipTcp extends TCP {
         if (message.getDest() instanceof IpAddress to && DropList.drops(to.getPort())) {
             return null;
         }
-        if (srv.connectionEstablishedTo(message.getDest())) {
+        if (connections().connectionEstablishedTo(message.getDest())) {
             send(message);
         } else {
-            Thread.startVirtualThread(() -> {
-                if (connect(message.getDest())) {
-                    send(message);
-                }
-            });
+            enqueue(message);
         }
         return null;
+    }
+
+    private synchronized void enqueue(Message message) {
+        Address to = message.getDest();
+        if (!unsent.containsKey(to)) {
+            Thread.startVirtualThread(() -> connectAndSend(to));
+        }
+        unsent.computeIfAbsent(to, _ -> new ArrayList<>()).add(message);
+    }
+
+    /** Makes one connection attempt for all waiting messages, and drops them if it fails, until none is left. */
+    private void connectAndSend(Address to) {
+        for (List<Message> batch = takeUnsent(to); !batch.isEmpty(); batch = takeUnsent(to)) {
+            if (connections().connectionEstablishedTo(to) || connect(to)) {
+                batch.forEach(this::send);
+            }
+        }
+    }
+
+    private synchronized List<Message> takeUnsent(Address to) {
+        List<Message> batch = Objects.requireNonNull(unsent.remove(to));
+        if (!batch.isEmpty()) {
+            unsent.put(to, new ArrayList<>());
+        }
+        return batch;
     }
 
     /**
@@ -121,7 +197,7 @@ public final class GossipTcp extends TCP {
         var self = (UUID) local_addr;
         byte[] bytes = ByteArrays.of(self.getMostSignificantBits(), self.getLeastSignificantBits(), message.getArray());
         try {
-            srv.send(message.getDest(), bytes, 0, bytes.length);
+            send(message.getDest(), bytes, 0, bytes.length);
         } catch (Exception e) {
             log.trace("failed to send gossip message: from=%s to=%s error=\"%s\"", local_addr, message.getDest(), e);
         }
@@ -137,13 +213,8 @@ public final class GossipTcp extends TCP {
     /** Connects to an address, blocking until the attempt has finished, and returns whether it succeeded. */
     private boolean connect(Address to) {
         try {
-            srv.getConnection(to);
-            if (!srv.running()) {
-                // The transport was stopped while connecting, so close the new connection. If it
-                // stayed open, the peer would reject later connections from this node's address.
-                disconnect(to);
-            }
-            return srv.running();
+            connections().connect(to);
+            return true;
         } catch (Exception e) {
             log.trace("failed to connect to gossip peer: from=%s to=%s error=\"%s\"", local_addr, to, e);
             // The JDK also throws ConnectException when the kernel gives up on a connection, but
@@ -155,17 +226,14 @@ public final class GossipTcp extends TCP {
     }
 
     void disconnect(Address from) {
-        srv.closeConnection(from);
+        connections().disconnect(from);
     }
 
-    /**
-     * Reports a closed connection unless another connection to the peer remains. When two nodes connect to each other
-     * simultaneously, JGroups closes one of the two connections.
-     */
+    /** Reports a closed connection unless another connection to the peer remains. */
     @Override
     public void connectionClosed(Connection connection) {
         Address peer = connection.peerAddress();
-        if (peer != null && !srv.connectionEstablishedTo(peer)) {
+        if (peer != null && !connections().connectionEstablishedTo(peer)) {
             report(peer, ProtocolEvent.ConnectionLost::new);
         }
     }
@@ -194,5 +262,31 @@ public final class GossipTcp extends TCP {
         } finally {
             readDone.complete(null);
         }
+    }
+
+    @Override
+    protected @Nullable PhysicalAddress getPhysicalAddress() {
+        GossipConnections bound = connections;
+        return bound == null ? null : (PhysicalAddress) bound.localAddress();
+    }
+
+    @Override
+    public String printConnections() {
+        return connections().printConnections();
+    }
+
+    @Override
+    public GossipTcp clearConnections(boolean isGraceful) {
+        connections().clearConnections(isGraceful);
+        return this;
+    }
+
+    /** Does nothing, because the channel has no views. */
+    @Override
+    public void retainAll(Collection<Address> members) {}
+
+    @Override
+    public void send(Address to, byte[] bytes, int offset, int length) throws Exception {
+        connections().send(to, bytes, offset, length);
     }
 }

@@ -2,23 +2,32 @@ package registry.agent.gossip.transport;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static registry.agent.gossip.TestNode.LOOPBACK;
 import static registry.agent.gossip.TestNode.freePort;
 import static registry.agent.gossip.TestNode.node;
 
 import java.io.DataInput;
+import java.io.DataInputStream;
 import java.io.DataOutput;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketException;
+import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jgroups.Address;
 import org.jgroups.JChannel;
 import org.jgroups.Message;
@@ -32,8 +41,10 @@ import org.jgroups.util.Util;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.gossip.TestNode;
 import registry.agent.gossip.encryption.GossipSockets;
+import registry.common.encryption.Keyring;
 import registry.common.identity.MembershipView.ProbeResult;
 
 @SuppressWarnings("NonAtomicVolatileUpdate") // The test only compares the count with zero.
@@ -58,29 +69,105 @@ class GossipTcpTest {
         }
     }
 
-    /**
-     * When a host loses power, its connections stay open at the other end. Once the stale connection is closed, a new
-     * process at the same address must be able to connect.
-     */
-    @Test
-    void acceptsNewProcessAtAddressOfDisconnectedPeer() throws Exception {
-        int one = freePort();
-        int two = freePort();
-        // When two members have two connections to each other, JGroups keeps the one that was
-        // opened by the member with the higher address.
-        var watcherAddress = new InetSocketAddress(LOOPBACK, Math.max(one, two));
-        var deadAddress = new InetSocketAddress(LOOPBACK, Math.min(one, two));
-        var received = new CompletableFuture<Address>();
-        try (var watcher = open(watcherAddress, received);
+    /** When a host loses power, its connections stay open at the other end. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void exchangesMessagesWithNewProcessAtAddressOfStaleConnection(boolean hasHigherAddress) throws Exception {
+        List<InetSocketAddress> addresses = twoAddresses(hasHigherAddress);
+        var watcherAddress = addresses.getFirst();
+        var deadAddress = addresses.getLast();
+        var request = new CompletableFuture<Address>();
+        var response = new CompletableFuture<Address>();
+        try (var watcher = open(watcherAddress, request);
                 var staleConnection = new Socket(watcherAddress.getAddress(), watcherAddress.getPort())) {
             sendConnectionHeader(staleConnection, new IpAddress(deadAddress));
-            await().until(() -> tcp(watcher).getOpenConnections() == 1);
-            tcp(watcher).disconnect(new IpAddress(deadAddress));
-            try (var next = open(deadAddress, new CompletableFuture<>())) {
+            await().until(() -> tcp(watcher).connections().getNumConnections() == 1);
+            try (var next = open(deadAddress, response)) {
                 next.send(new IpAddress(watcherAddress), new byte[1]);
-                await().until(received::isDone);
+                await().until(request::isDone);
+                watcher.send(new IpAddress(deadAddress), new byte[1]);
+                await().until(response::isDone);
+
+                tcp(watcher).disconnect(new IpAddress(deadAddress));
+                assertThat(tcp(watcher).connections().getNumConnections()).isZero();
             }
         }
+    }
+
+    /** Each round starts without a connection, so both nodes usually connect at the same time. */
+    @Test
+    void losesNoMessageWhenBothNodesConnect() throws Exception {
+        List<InetSocketAddress> addresses = twoAddresses(true);
+        var received = new AtomicInteger();
+        try (var one = open(addresses.getFirst(), _ -> received.incrementAndGet());
+                var two = open(addresses.getLast(), _ -> received.incrementAndGet())) {
+            for (int round = 0; round < 30; round++) {
+                for (int n = 0; n < 10; n++) {
+                    one.send(new IpAddress(addresses.getLast()), new byte[1]);
+                    two.send(new IpAddress(addresses.getFirst()), new byte[1]);
+                }
+                await().pollInterval(Duration.ofMillis(5))
+                        .untilAtomic(received, count -> assertThat(count).isEqualTo(20));
+                received.set(0);
+                await().pollInterval(Duration.ofMillis(5)).until(() -> {
+                    tcp(one).disconnect(new IpAddress(addresses.getLast()));
+                    return tcp(two).connections().getNumConnections() == 0;
+                });
+            }
+        }
+    }
+
+    /** A peer that keeps only one connection rejects a new one while that one is open. */
+    @Test
+    void sendsOverRemainingConnectionWhenNewestCloses() throws Exception {
+        var address = new InetSocketAddress(LOOPBACK, freePort());
+        var peer = new IpAddress(LOOPBACK, freePort());
+        try (var watcher = open(address, new CompletableFuture<>());
+                var older = new Socket(address.getAddress(), address.getPort())) {
+            sendConnectionHeader(older, peer);
+            await().until(() -> tcp(watcher).connections().getNumConnections() == 1);
+            try (var newer = new Socket(address.getAddress(), address.getPort())) {
+                sendConnectionHeader(newer, peer);
+                await().until(() -> tcp(watcher).connections().getNumConnections() == 2);
+            }
+            await().until(() -> tcp(watcher).connections().getNumConnections() == 1);
+
+            watcher.send(peer, new byte[1]);
+
+            older.setSoTimeout(30_000);
+            assertThat(new DataInputStream(older.getInputStream()).readInt()).isEqualTo(17);
+        }
+    }
+
+    /** The peer accepts connections, but does not respond to the handshake until it closes them. */
+    @Test
+    void sharesConnectionAttemptBetweenWaitingMessages() throws Exception {
+        var address = new InetSocketAddress(LOOPBACK, freePort());
+        String key = Base64.getEncoder().encodeToString(new byte[32]);
+        var keyring = Keyring.open(new Keyring.Config(key, true, true, false, true, List.of()), null);
+        try (var silent = new ServerSocket(0, 200, LOOPBACK);
+                var node = open(address, keyring, _ -> {})) {
+            var peer = new IpAddress(LOOPBACK, silent.getLocalPort());
+            silent.setSoTimeout(30_000);
+            node.send(peer, new byte[1]);
+            try (var _ = silent.accept()) {
+                for (int n = 0; n < 100; n++) {
+                    node.send(peer, new byte[1]);
+                }
+            }
+            silent.accept().close();
+
+            silent.setSoTimeout(500);
+            assertThatThrownBy(silent::accept).isInstanceOf(SocketTimeoutException.class);
+        }
+    }
+
+    private static List<InetSocketAddress> twoAddresses(boolean isDescending) throws IOException {
+        List<InetSocketAddress> ascending = IntStream.of(freePort(), freePort())
+                .sorted()
+                .mapToObj(port -> new InetSocketAddress(LOOPBACK, port))
+                .toList();
+        return isDescending ? ascending.reversed() : ascending;
     }
 
     /** Hundreds of connections that each announce a 1 MB message without sending it must not exhaust the heap. */
@@ -97,7 +184,7 @@ class GossipTcpTest {
                 attackers.add(attacker);
                 sendConnectionHeader(attacker, new IpAddress("10.9.%d.%d".formatted(n / 250, n % 250), 8301));
             }
-            await().until(() -> tcp(watcher).getOpenConnections() == 500);
+            await().until(() -> tcp(watcher).connections().getNumConnections() == 500);
             // Announce the lengths only now, because doing so starts timeouts that close the connections.
             for (Socket attacker : attackers) {
                 new DataOutputStream(attacker.getOutputStream()).writeInt(1 << 20);
@@ -186,11 +273,22 @@ class GossipTcpTest {
     }
 
     private static JChannel open(InetSocketAddress address, CompletableFuture<Address> received) throws Exception {
-        GossipConfig config = TestNode.config(node("n" + address.getPort(), address.getPort()));
+        return open(address, received::complete);
+    }
+
+    private static JChannel open(InetSocketAddress address, Consumer<Address> onMessage) throws Exception {
+        return open(address, Keyring.off(), onMessage);
+    }
+
+    private static JChannel open(InetSocketAddress address, Keyring keyring, Consumer<Address> onMessage)
+            throws Exception {
+        GossipConfig config =
+                TestNode.config(node("n" + address.getPort(), address.getPort()).with(keyring));
         var upperProtocol = new Protocol() {
             @Override
             public Object up(Message message) {
-                return received.complete(message.getSrc());
+                onMessage.accept(message.getSrc());
+                return null;
             }
         };
         var sockets = new GossipSockets(config.keyring(), _ -> ProbeResult.NOT_FOUND);
