@@ -376,7 +376,8 @@ public final class JraftNode implements AutoCloseable {
      * @throws ApiException if JRaft rejects the transfer for another reason
      */
     public boolean transferLeadership(String id) {
-        Status status = node.transferLeadershipTo(id.isEmpty() ? PeerId.ANY_PEER : new PeerId(id, NO_PORT));
+        PeerId target = id.isEmpty() ? PeerId.ANY_PEER : new PeerId(id, NO_PORT);
+        Status status = node.transferLeadershipTo(target, services.connections().replicators());
         if (status.getRaftError() == RaftError.EBUSY) {
             return false;
         }

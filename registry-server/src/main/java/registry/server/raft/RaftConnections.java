@@ -257,6 +257,11 @@ final class RaftConnections implements AutoCloseable {
         groups.add(group);
     }
 
+    /** Returns the node's replicators, which JRaft registers while it starts. */
+    ReplicatorGroup replicators() {
+        return groups.getFirst();
+    }
+
     /** Notifies all connected peers that this server is leaving. Does not wait for responses. */
     void announceLeave() {
         for (PeerDialer peer : peers.values()) {

@@ -1,19 +1,25 @@
 package registry.server.raft;
 
+import com.alipay.sofa.jraft.ReplicatorGroup;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.conf.Configuration;
 import com.alipay.sofa.jraft.core.NodeImpl;
+import com.alipay.sofa.jraft.core.ReplicatorType;
 import com.alipay.sofa.jraft.entity.PeerId;
+import com.alipay.sofa.jraft.option.NodeOptions;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexResponse;
 import com.alipay.sofa.jraft.rpc.RpcResponseClosure;
+import com.alipay.sofa.jraft.util.RepeatedTimer;
+import java.lang.reflect.Field;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A JRaft node whose status can be read while its disk hangs.
+ * A JRaft node whose status can be read while its disk hangs. The overridden methods correct JRaft's behavior; see
+ * docs/internals/adr/0007-jraft-internals.md.
  *
  * <p>JRaft holds the node's write lock while it syncs a new term or vote, and its getters wait for that lock. Every
  * request calls a getter to look up the leader. Without a lock timeout, an election would therefore block all requests
@@ -52,6 +58,59 @@ final class RaftNode extends NodeImpl {
     RaftNode(String group, PeerId self, BooleanSupplier hasAppliedEarlierTerms) {
         super(group, self);
         this.hasAppliedEarlierTerms = hasAppliedEarlierTerms;
+    }
+
+    /**
+     * Starts the node, and its election timer even if it is a learner. JRaft starts that timer only when a node other
+     * than a learner steps down, and a promotion does not make it step down. A server that was restarted as a learner
+     * would therefore never campaign. The timer starts no election before the promotion.
+     */
+    @Override
+    public boolean init(NodeOptions options) {
+        if (!super.init(options)) {
+            return false;
+        }
+        if (getCurrentConf().getLearners().contains(getServerId())) {
+            electionTimer().start();
+        }
+        return true;
+    }
+
+    /** Uses reflection, because every public method that starts the timer also changes the term or the vote. */
+    private RepeatedTimer electionTimer() {
+        try {
+            Field field = NodeImpl.class.getDeclaredField("electionTimer");
+            field.setAccessible(true);
+            return (RepeatedTimer) field.get(this);
+        } catch (ReflectiveOperationException e) {
+            throw new LinkageError("failed to access JRaft's election timer", e);
+        }
+    }
+
+    /**
+     * Starts a leadership transfer, and restores the list of peers that JRaft has yet to connect to. JRaft clears that
+     * list when a transfer starts. If the transfer timed out, those peers would get no entries for the rest of the
+     * term.
+     */
+    Status transferLeadershipTo(PeerId target, ReplicatorGroup replicators) {
+        writeLock.lock();
+        try {
+            Status status = transferLeadershipTo(target);
+            if (status.isOk()) {
+                Configuration current = getCurrentConf();
+                for (PeerId voter : current.getPeers()) {
+                    if (!voter.equals(getServerId())) {
+                        replicators.addReplicator(voter, ReplicatorType.Follower, /* sync= */ false);
+                    }
+                }
+                for (PeerId learner : current.getLearners()) {
+                    replicators.addReplicator(learner, ReplicatorType.Learner, /* sync= */ false);
+                }
+            }
+            return status;
+        } finally {
+            writeLock.unlock();
+        }
     }
 
     /**

@@ -419,14 +419,86 @@ class RaftClusterTest {
         await().until(() -> joiner.stateMachine.numbers().length == 3000);
     }
 
-    /** A replicator that waits for the node lock deadlocks with the promotion of its learner. */
     @Test
-    void soleVoterSendsEntriesWithoutNodeLock() throws Exception {
+    void serverRestartedAsLearnerCampaignsAfterPromotion() throws IOException {
+        Member sole = bootstrapSoleVoter();
+        List<Member> joiners = List.of(addLearner("second"), addLearner("third"));
+        write(sole, 0, 1);
+        for (Member joiner : joiners) {
+            await().until(() -> joiner.stateMachine.numbers().length == 1);
+            joiner.restart();
+            await().until(() -> sole.consensus.members().readyLearners().contains(joiner.raftId));
+            change(joiner.raftId, true);
+        }
+        write(sole, 1, 2);
+        await().until(() -> joiners.stream().allMatch(joiner -> joiner.stateMachine.numbers().length == 2));
+
+        sole.crash();
+
+        assertThat(leader()).isIn(joiners);
+    }
+
+    @Test
+    void serversThatReturnAfterFailedTransferCatchUp() throws IOException {
+        Member learner = addLearner("learner");
+        Member voter = members.get("n3");
+        write(leader(), 0, 1);
+        await().until(() -> members.values().stream().allMatch(member -> member.stateMachine.numbers().length == 1));
+        // Both servers are down during the election, so the new leader has no replicator for them.
+        stopAll();
+        members.get("n1").restart();
+        members.get("n2").restart();
+        Member leader = leader();
+        Member target = members.get(leader == members.get("n1") ? "n2" : "n1");
+        target.mayVote = false;
+        assertThat(leader.consensus.transferLeadership(target.raftId)).isTrue();
+        await().until(leader.consensus::isLeader);
+        target.mayVote = true;
+
+        for (Member returning : List.of(voter, learner)) {
+            returning.mayVote = false;
+            returning.restart();
+        }
+
+        await().until(() -> voter.stateMachine.numbers().length == 1 && learner.stateMachine.numbers().length == 1);
+    }
+
+    @Test
+    void voteForAnotherServerIsNotReportedAsElection() throws IOException {
         stopAll();
         members.clear();
         electionTimeoutMillis = 60_000;
+        bootstrap(List.of("m1", "m2"));
+
+        Member leader = leader();
+
+        assertThat(leader.elections).hasValue(1);
+        assertThat(others(leader).getFirst().elections).hasValue(0);
+    }
+
+    /** Replaces the cluster with a single voter. */
+    private Member bootstrapSoleVoter() throws IOException {
+        stopAll();
+        members.clear();
+        // A sole voter fails to start if its first election takes longer than the timeout.
+        electionTimeoutMillis = 60_000;
         bootstrap(List.of("sole"));
-        RaftMembers sole = leader().consensus.members();
+        electionTimeoutMillis = 500;
+        return leader();
+    }
+
+    private Member addLearner(String name) throws IOException {
+        var learner = new Member(name);
+        members.put(name, learner);
+        learner.start(List.of());
+        change(learner.raftId, false);
+        return learner;
+    }
+
+    /** A replicator that waits for the node lock deadlocks with the promotion of its learner. */
+    @Test
+    void soleVoterSendsEntriesWithoutNodeLock() throws Exception {
+        RaftMembers sole = bootstrapSoleVoter().consensus.members();
         var learner = new Member("learner");
         members.put("learner", learner);
         learner.start(List.of());
@@ -746,6 +818,19 @@ class RaftClusterTest {
                     });
             addresses.put(raftId, transport.listen(new InetSocketAddress("127.0.0.1", 0)));
             running = true;
+        }
+
+        void restart() throws IOException {
+            stop();
+            open();
+            start(List.of());
+        }
+
+        /** Stops the server without the leadership transfer that a leader starts when it shuts down. */
+        void crash() {
+            mayVote = false;
+            stop();
+            mayVote = true;
         }
 
         void stop() {
