@@ -166,6 +166,7 @@ class PermissionsTest {
         all.add(reads("GET /v1/catalog/services", "", "web", both, "filter=ServicePort == 0"));
         all.add(reads("GET /v1/catalog/services", "", "web", both, "node-meta=rack:a"));
         all.add(reads("GET /v1/internal/ui/nodes", "", "\"web\"", both));
+        all.add(reads("GET /v1/internal/ui/nodes", "", "\"web\"", both, UiEndpoint.SERVICE_ADDRESS_PARAM + "=8:"));
         List<String> key = List.of(READ_KEY);
         all.add(reads("GET /v1/kv/", "app/a", "", key));
         all.add(reads("GET /v1/kv/", "app/a", "", key, "raw"));
@@ -552,7 +553,7 @@ class PermissionsTest {
     private void fill(TestServer test) {
         test.register("""
                 {"ID": "%s", "Node": "node1", "Address": "127.0.0.1", "NodeMeta": {"rack": "a"},
-                 "Service": {"Service": "web"},
+                 "Service": {"Service": "web", "Address": "10.0.1.1"},
                  "Checks": [{"CheckID": "web-check", "ServiceID": "web", "Status": "passing"},
                             {"CheckID": "node-check", "Status": "passing"}]}
                 """.formatted(ID));

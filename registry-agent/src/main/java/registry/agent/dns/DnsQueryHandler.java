@@ -197,11 +197,7 @@ final class DnsQueryHandler {
         long startNanos = System.nanoTime();
         Name target = findPtrTarget(catalog.nodeAddresses(), reverse, "node");
         if (target == null) {
-            if (!mayBlock) {
-                // Looking up a service address reads all instances, which is slow.
-                throw WouldBlockException.SLOW_QUERY;
-            }
-            target = findPtrTarget(catalog.serviceAddresses(), reverse, "service");
+            target = findPtrTarget(catalog.serviceAddresses(reverse), reverse, "service");
         }
         ptrQueries.measureSince(startNanos);
         if (target == null) {

@@ -5,8 +5,8 @@ final class WouldBlockException extends RuntimeException {
     static final WouldBlockException CATALOG_QUERY = new WouldBlockException();
 
     /**
-     * The exception for a slow query, which is a query that needs a recursor or has to read all service instances. Slow
-     * UDP queries have their own concurrency limit, so that they cannot block ordinary catalog queries.
+     * The exception for a slow query, which is a query that needs a recursor. Slow UDP queries have their own
+     * concurrency limit, so that they cannot block ordinary catalog queries.
      */
     static final WouldBlockException SLOW_QUERY = new WouldBlockException();
 

@@ -25,7 +25,6 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
@@ -46,9 +45,6 @@ import org.xbill.DNS.SimpleResolver;
 import org.xbill.DNS.Type;
 import registry.agent.CapturedLog;
 import registry.agent.log.AgentLog;
-import registry.agent.rpc.AgentCache;
-import registry.api.ApiException;
-import registry.common.task.Clock;
 import registry.common.util.ByteArrays;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
@@ -457,58 +453,6 @@ class DnsServerTest {
                 }
                 return log.messages().stream().anyMatch(message -> message.startsWith("dropped DNS query"));
             });
-        }
-    }
-
-    @Test
-    void interruptEndsWaitForAnotherReverseLookup() throws Exception {
-        var silent = new SilentServers();
-        var cache = new DnsCatalogCache(
-                silent, () -> token, DnsQueryHandlerTest.config("{}"), new AgentCache(Clock.SYSTEM), true);
-        Thread first = Thread.startVirtualThread(new FutureTask<>(cache::serviceAddresses));
-        silent.awaitCall();
-        var second = new FutureTask<>(cache::serviceAddresses);
-
-        Thread.startVirtualThread(second).interrupt();
-
-        await().until(second::isDone);
-        assertThat(second.exceptionNow()).isInstanceOf(ApiException.class);
-        first.interrupt();
-    }
-
-    @Test
-    void concurrentReverseLookupsUseTheirOwnTokens() throws Exception {
-        var release = new CountDownLatch(1);
-        var servers = new ServerClient() {
-            @Override
-            public ApiResponse call(ServerRequest request, Duration timeout) throws InterruptedException {
-                return call(request);
-            }
-
-            @Override
-            public ApiResponse call(ServerRequest request) throws InterruptedException {
-                release.await();
-                return catalog()
-                        .service("a", request.token(), "10.0.1.1", 80, "passing")
-                        .call(request);
-            }
-        };
-        var cache = new DnsCatalogCache(
-                servers, () -> token, DnsQueryHandlerTest.config("{}"), new AgentCache(Clock.SYSTEM), true);
-        List<String> tokens = List.of("old", "old", "new");
-        var lookups = new ArrayList<Future<Map<String, String>>>();
-        for (String secret : tokens) {
-            token = secret;
-            var lookup = new FutureTask<>(cache::serviceAddresses);
-            lookups.add(lookup);
-            Thread thread = Thread.ofPlatform().daemon().start(lookup);
-            await().until(() -> thread.getState() == Thread.State.WAITING);
-        }
-
-        release.countDown();
-
-        for (int i = 0; i < tokens.size(); i++) {
-            assertThat(lookups.get(i).get().values()).containsExactly(tokens.get(i));
         }
     }
 

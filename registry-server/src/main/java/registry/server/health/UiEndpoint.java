@@ -25,6 +25,7 @@ import registry.common.filter.Filter;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
+import registry.server.catalog.AddressKey;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.IndexKeys;
 import registry.server.catalog.Instance;
@@ -40,9 +41,14 @@ import registry.server.state.State;
  * current indexes. The node and service responses follow Consul 1.9.8.
  */
 public final class UiEndpoint {
+    /**
+     * The parameter of {@link #NODES} for reverse DNS lookups. Its value is the {@link AddressKey} of an address or a
+     * network. It reduces the response to one instance with a matching service address, without checks.
+     */
+    public static final String SERVICE_ADDRESS_PARAM = "_service-address";
 
     public static final ServerRoute<UiEndpoint> NODES = ServerRoute.query(
-                    "/v1/internal/ui/nodes", UiEndpoint::nodes, "filter")
+                    "/v1/internal/ui/nodes", UiEndpoint::nodes, "filter", SERVICE_ADDRESS_PARAM)
             .with(RouteFlag.NAMESPACED, RouteFlag.ADDRESSES);
 
     /** The internal route that returns the {@link Counts} for a server's metrics. */
@@ -82,6 +88,10 @@ public final class UiEndpoint {
 
     /** Serves {@code /v1/internal/ui/nodes}, sorted by name. */
     ReadPlan nodes(ServerRequest request) {
+        String addressKey = request.first(SERVICE_ADDRESS_PARAM);
+        if (!addressKey.isEmpty()) {
+            return query((state, _) -> firstInstanceAt(state, addressKey));
+        }
         Predicate<NodeInfo> filter = Filter.of(request.first("filter"), NodeInfo.class);
         return query((state, _) -> state.table(CatalogTable.NODES).rows().values().stream()
                 .map(node -> info(state, node))
@@ -101,17 +111,24 @@ public final class UiEndpoint {
         });
     }
 
+    /** Skips the instances on nodes that the caller may not read. */
+    private static List<NodeInfo> firstInstanceAt(State state, String addressKey) {
+        return state.table(CatalogTable.INSTANCES)
+                .inGroupsBelow(CatalogTable.BY_ADDRESS, addressKey)
+                .filter(instance -> CatalogTable.node(state, instance.node()) != null)
+                .limit(1)
+                .map(instance -> info(CatalogTable.nodeOf(state, instance), List.of(instance), List.of()))
+                .toList();
+    }
+
     private static NodeInfo info(State state, Node node) {
+        return info(node, CatalogTable.instancesOn(state, node.node()), CatalogTable.checksOn(state, node.node()));
+    }
+
+    private static NodeInfo info(Node node, List<Instance> instances, List<HealthCheck> checks) {
+        List<NodeService> services = instances.stream().map(Instance::service).toList();
         return new NodeInfo(
-                node.id(),
-                node.node(),
-                node.address(),
-                node.taggedAddresses(),
-                node.meta(),
-                CatalogTable.instancesOn(state, node.node()).stream()
-                        .map(Instance::service)
-                        .toList(),
-                CatalogTable.checksOn(state, node.node()));
+                node.id(), node.node(), node.address(), node.taggedAddresses(), node.meta(), services, checks);
     }
 
     /** The summary of a service. The gateway and proxy fields are always empty or false. */

@@ -11,6 +11,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.pcollections.PSortedMap;
 import org.pcollections.TreePMap;
@@ -231,6 +232,14 @@ public final class Table<R> {
             }
         });
         return TreePMap.fromSortedMap(shown);
+    }
+
+    /** Returns a lazy stream of the rows whose secondary index value starts with {@code prefix}. */
+    public Stream<R> inGroupsBelow(TableDef.SecondaryIndex<R> index, String prefix) {
+        return all(index).tailMap(prefix, true).entrySet().stream()
+                .takeWhile(group -> group.getKey().startsWith(prefix))
+                .flatMap(group -> group.getValue().values().stream())
+                .filter(this::checkVisible);
     }
 
     private PSortedMap<String, PSortedMap<String, R>> all(TableDef.SecondaryIndex<R> index) {
