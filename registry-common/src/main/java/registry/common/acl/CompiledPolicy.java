@@ -83,9 +83,8 @@ public final class CompiledPolicy {
     }
 
     static CompiledPolicy compile(PolicySource source) {
-        List<Rule> rules = source.texts().stream()
-                .flatMap(text -> PolicyParser.parseStored(text).stream())
-                .toList();
+        List<Rule> rules =
+                source.texts().stream().flatMap(text -> text.rules().stream()).toList();
         return new CompiledPolicy(rules, source.allowByDefault(), source);
     }
 

@@ -1,10 +1,7 @@
 package registry.common.acl;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import java.lang.ref.WeakReference;
 import java.util.List;
-import java.util.Map;
-import java.util.WeakHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,34 +10,24 @@ import org.jspecify.annotations.Nullable;
  * the result is in use. This class is thread-safe.
  */
 final class PolicySource {
-    @GuardedBy("itself")
-    private static final Map<PolicySource, WeakReference<PolicySource>> INTERNED = new WeakHashMap<>();
+    private static final WeakInterner<PolicySource> INTERNED = new WeakInterner<>();
 
-    private final List<String> texts;
+    private final List<PolicyText> texts;
     private final boolean allowByDefault;
 
     @GuardedBy("this")
     private @Nullable CompiledPolicy compiled;
 
     private PolicySource(List<String> texts, boolean allowByDefault) {
-        this.texts = List.copyOf(texts);
+        this.texts = texts.stream().map(PolicyText::of).toList();
         this.allowByDefault = allowByDefault;
     }
 
     static PolicySource of(List<String> texts, boolean allowByDefault) {
-        var source = new PolicySource(texts, allowByDefault);
-        synchronized (INTERNED) {
-            WeakReference<PolicySource> reference = INTERNED.get(source);
-            PolicySource existing = reference == null ? null : reference.get();
-            if (existing != null) {
-                return existing;
-            }
-            INTERNED.put(source, new WeakReference<>(source));
-            return source;
-        }
+        return INTERNED.intern(new PolicySource(texts, allowByDefault));
     }
 
-    List<String> texts() {
+    List<PolicyText> texts() {
         return texts;
     }
 

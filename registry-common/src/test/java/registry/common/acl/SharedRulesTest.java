@@ -33,6 +33,21 @@ final class SharedRulesTest {
     }
 
     @Test
+    void tokensWithOneCommonPolicyShareOnlyItsRules() {
+        String common = "key \"%s\" { policy = \"read\" }".formatted(READ.name());
+        String own = "key \"own\" { policy = \"read\" }";
+        CompiledPolicy first = new ResolvedToken("first", List.of(common, own), DefaultPolicy.DENY, "").rules();
+        System.gc();
+
+        CompiledPolicy second = rules("second", DefaultPolicy.DENY);
+
+        assertThat(second.decidingRule(READ)).isSameAs(first.decidingRule(READ));
+        assertThat(List.of(first, second))
+                .map(rules -> rules.allows(Permission.read(Resource.KEY, "own")))
+                .containsExactly(true, false);
+    }
+
+    @Test
     void sharedRulesKeepTheirDefaultPolicyAndNameTheirOwnToken() {
         Permission write = Permission.write(Resource.KEY, "not-shared");
         List<CompiledPolicy> tokens = List.of(
