@@ -39,6 +39,7 @@ import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
 import registry.common.os.AsyncLogStream;
 import registry.common.os.DiskIo;
+import registry.common.os.PrivateFiles;
 import registry.common.os.SystemError;
 import registry.common.util.ByteArrays;
 
@@ -164,7 +165,7 @@ public class NodeStore implements AutoCloseable {
         boolean written = false;
         try (var files = Files.newDirectoryStream(database, "*.{log,sst}")) {
             for (Path file : files) {
-                if (!Files.exists(current)) {
+                if (Files.notExists(current)) {
                     throw new DamagedDatabaseException("\"" + current + "\" is missing");
                 }
                 written |= Files.size(file) > 0;
@@ -187,6 +188,10 @@ public class NodeStore implements AutoCloseable {
             List<String> found = RocksDB.listColumnFamilies(options, database.toString()).stream()
                     .map(name -> new String(name, StandardCharsets.UTF_8))
                     .toList();
+            if (found.isEmpty()) {
+                // The Java API discards the error of the listing. A read-only open reports it, and changes nothing.
+                RocksDB.openReadOnly(options, database.toString()).close();
+            }
             for (String name : FAMILIES) {
                 if (!found.contains(name)) {
                     throw new DamagedDatabaseException(
@@ -316,6 +321,8 @@ public class NodeStore implements AutoCloseable {
      * the original through hard links.
      */
     public void copyTo(Path dataDir) throws IOException {
+        // RocksDB creates the checkpoint's directory with the default permissions.
+        PrivateFiles.createDirectory(dataDir);
         DataDirectory.open(dataDir).close();
         Path target = dataDir.resolve(directory.database().getFileName());
         Files.delete(target);

@@ -16,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Executors;
@@ -60,6 +61,45 @@ class NodeStoreTest {
         assertThatThrownBy(() -> NodeStore.open(tmp))
                 .isInstanceOf(DamagedDatabaseException.class)
                 .hasMessageEndingWith("is missing column family \"local\"");
+    }
+
+    /** A link to itself stands in for a missing permission, which root would ignore. */
+    @ParameterizedTest
+    @ValueSource(strings = {"MANIFEST-", "CURRENT", ".sst", ".log"})
+    void unreadableFileIsNotReportedAsDamage(String name) throws Exception {
+        Path dir = tmp.resolve("data");
+        try (NodeStore store = NodeStore.open(dir);
+                var flush = new FlushOptions().setWaitForFlush(true)) {
+            put(store, NodeStore.META, "k", "v", true);
+            store.db().flush(flush, store.family(NodeStore.META));
+        }
+        Path file;
+        try (var files = Files.list(dir.resolve("db"))) {
+            file = files.filter(each -> each.getFileName().toString().contains(name))
+                    .findFirst()
+                    .orElseThrow();
+        }
+        Path intact = Files.move(file, tmp.resolve("intact"));
+        Files.createSymbolicLink(file, file);
+
+        assertThatThrownBy(() -> NodeStore.open(dir))
+                .isNotInstanceOf(DamagedDatabaseException.class)
+                .hasMessageContaining("Too many levels of symbolic links");
+
+        Files.delete(file);
+        Files.move(intact, file);
+        try (NodeStore store = NodeStore.open(dir)) {
+            assertThat(get(store, NodeStore.META, "k")).isEqualTo("v");
+        }
+    }
+
+    @Test
+    void copyIsAccessibleOnlyToItsOwner() throws IOException {
+        try (NodeStore store = NodeStore.open(tmp.resolve("data"))) {
+            store.copyTo(tmp.resolve("copy"));
+        }
+        assertThat(Files.getPosixFilePermissions(tmp.resolve("copy")))
+                .isEqualTo(PosixFilePermissions.fromString("rwx------"));
     }
 
     /** After a rollback, the previous release must be able to read the table files. */
