@@ -15,6 +15,7 @@ import com.google.protobuf.Message;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -38,6 +39,7 @@ import registry.server.storage.DamagedDatabaseException;
 final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
     private static final Logger log = LoggerFactory.getLogger(RaftSnapshotStore.class);
     private static final String SUFFIX = ".snapshot";
+    private static final String PARTIAL_DOWNLOAD = "fetching";
 
     /** The snapshot directory, relative to the data directory. */
     static final String DIRECTORY = "snapshots";
@@ -63,8 +65,8 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
      * Opens the snapshot directory and finds the newest valid snapshot.
      *
      * @param isNew whether this server's Raft ID has just been generated
-     * @throws IOException if entries are missing between that snapshot and the log, or if a new server already has
-     *     snapshots
+     * @throws IOException if a snapshot cannot be opened, if entries are missing between that snapshot and the log, or
+     *     if a new server already has snapshots
      */
     static RaftSnapshotStore open(Path dir, RaftLog raftLog, Supplier<String> raftId, boolean isNew)
             throws IOException {
@@ -82,6 +84,7 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
             raftLog.keepFrom(saved.index() + 1);
         }
         snapshots.verifyNoGapBeforeLog(damaged, isNew);
+        Files.deleteIfExists(dir.resolve(PARTIAL_DOWNLOAD));
         return snapshots;
     }
 
@@ -89,6 +92,9 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
         try {
             SnapshotMeta meta = SnapshotFile.verify(file);
             return new StoredSnapshot(file, meta, Files.size(file));
+        } catch (FileSystemException e) {
+            // The file could not be opened, so it may be intact.
+            throw new IOException("failed to open snapshot \"%s\": %s".formatted(file, DurableFiles.reason(e)), e);
         } catch (IOException e) {
             log.error("skipping damaged snapshot: file={} error=\"{}\"", file, DurableFiles.reason(e));
             damaged.add(file);
@@ -162,7 +168,7 @@ final class RaftSnapshotStore implements SnapshotStorage, NoOpLifecycle {
     @Override
     public SnapshotCopier startToCopyFrom(String uri, SnapshotCopierOptions options) {
         SnapshotDownloader downloader =
-                new SnapshotDownloader(uri, options, dir.resolve("fetching"), this::installDownloaded);
+                new SnapshotDownloader(uri, options, dir.resolve(PARTIAL_DOWNLOAD), this::installDownloaded);
         downloader.start();
         return downloader;
     }

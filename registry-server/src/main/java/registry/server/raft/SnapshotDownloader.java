@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import org.apache.commons.io.FileUtils;
 import org.apache.commons.io.function.IOFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -67,6 +68,8 @@ final class SnapshotDownloader extends SnapshotCopier {
             }
             reader = installer.apply(file);
         } catch (IOException | InterruptedException | RuntimeException e) {
+            // The partial file may have filled the disk.
+            FileUtils.deleteQuietly(file.toFile());
             setError(RaftError.EINTERNAL, "failed to download snapshot: %s", e);
         }
     }

@@ -158,6 +158,27 @@ class JraftNodeTest {
     }
 
     @Test
+    void snapshotThatCannotBeOpenedIsNotReportedAsDamage() throws IOException {
+        Path file = Files.createDirectory(tmp.resolve("snapshots")).resolve("1-1.snapshot");
+        // A link to itself stands in for a missing permission, which root would ignore.
+        Files.createSymbolicLink(file, file);
+
+        assertThatThrownBy(() -> TestServer.open(tmp))
+                .isExactlyInstanceOf(IOException.class)
+                .hasMessageStartingWith("failed to open snapshot");
+    }
+
+    @Test
+    void deletesPartialDownloadAtStartup() throws IOException {
+        Path partial = Files.createDirectory(tmp.resolve("snapshots")).resolve("fetching");
+        Files.writeString(partial, "partial");
+
+        TestServer.open(tmp).close();
+
+        assertThat(partial).doesNotExist();
+    }
+
+    @Test
     void failsToStartWhenAllSnapshotsAreDamaged() throws IOException {
         try (TestServer server = TestServer.open(tmp, 20_000)) {
             writeWithTwoSnapshots(server);
