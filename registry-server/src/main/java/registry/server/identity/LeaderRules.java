@@ -128,9 +128,8 @@ final class LeaderRules {
     }
 
     /**
-     * Returns whether a server outside this leader's configuration is or follows a leader. Either it has another
-     * history, or its status is outdated and may lack a removal. A learner's leader is ignored, because a learner has
-     * no election timer and never forgets it.
+     * Returns whether a server outside this leader's configuration is a leader, or a voter that follows one. Either it
+     * has another history, or its status is outdated and may lack a removal.
      */
     private static boolean hasOwnLeader(ServerStatus peer) {
         return peer.isLeader() || (peer.isVoter() && peer.hasLeader());

@@ -9,9 +9,12 @@ import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.option.NodeOptions;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexResponse;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcResponseClosure;
 import com.alipay.sofa.jraft.util.RepeatedTimer;
+import com.google.protobuf.Message;
 import java.lang.reflect.Field;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -111,6 +114,22 @@ final class RaftNode extends NodeImpl {
         } finally {
             writeLock.unlock();
         }
+    }
+
+    /**
+     * Handles a pre-vote even if this node has missed the candidate's promotion. JRaft would deny it, and the two could
+     * then never elect each other, although they may be a quorum. A removed server still loses, because its log lacks
+     * the removal.
+     */
+    @Override
+    public Message handlePreVoteRequest(RequestVoteRequest request) {
+        List<PeerId> voters = getCurrentConf().getPeers();
+        if (voters.isEmpty() || voters.contains(PeerId.parsePeer(request.getServerId()))) {
+            return super.handlePreVoteRequest(request);
+        }
+        // A pre-vote is not recorded, so any voter can stand in for the candidate.
+        return super.handlePreVoteRequest(
+                request.toBuilder().setServerId(voters.getFirst().toString()).build());
     }
 
     /**

@@ -9,6 +9,7 @@ import static registry.testsupport.Waits.WAIT_SECONDS;
 import static registry.testsupport.Waits.awaitWakeUp;
 
 import com.alipay.sofa.jraft.core.NodeImpl;
+import com.alipay.sofa.jraft.option.SnapshotCopierOptions;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -464,6 +465,80 @@ class RaftClusterTest {
     }
 
     @Test
+    void voterThatMissedMembershipChangeElectsTheNewVoter() throws IOException {
+        Member outdated = members.get("n3");
+        outdated.stop();
+        Member added = addLearner("added");
+        change(added.raftId, true);
+        Member removed = members.get("n2");
+        await().ignoreExceptions().untilAsserted(() -> {
+            RaftMembers leader = leader().consensus.members();
+            if (leader.voters().contains(removed.raftId)) {
+                leader.change(new MemberChange.RemoveVoter(removed.raftId));
+            }
+        });
+        removed.stop();
+        write(leader(), 0, 1);
+        await().until(() -> added.stateMachine.numbers().length == 1);
+        members.get("n1").crash();
+        added.crash();
+
+        outdated.restart();
+        added.restart();
+
+        assertThat(leader()).isSameAs(added);
+        await().until(() -> outdated.stateMachine.numbers().length == 1);
+    }
+
+    @Test
+    void removedVoterStartsNoElectionWhenItReturns() throws IOException {
+        Member removed = members.get("n3");
+        write(leader(), 0, 1);
+        await().until(() -> removed.stateMachine.numbers().length == 1);
+        removed.stop();
+        await().ignoreExceptions().untilAsserted(() -> {
+            RaftMembers leader = leader().consensus.members();
+            if (leader.voters().contains(removed.raftId)) {
+                leader.change(new MemberChange.RemoveVoter(removed.raftId));
+            }
+        });
+        members.values().forEach(Member::crash);
+        Member survivor = members.get("n1");
+        survivor.restart();
+        long term = term(survivor);
+        int elections = removed.elections.get();
+
+        removed.restart();
+
+        await().until(() -> removed.elections.get() >= elections + 4);
+        assertThat(term(survivor)).isEqualTo(term);
+    }
+
+    @Test
+    void failedSnapshotDownloadIsDeleted() throws Exception {
+        Member leader = leader();
+        Member behind = others(leader).getFirst();
+        behind.stop();
+        NodeImpl node = leader.consensus.members().node();
+        Path partial = Files.writeString(tmp.resolve("partial"), "partial");
+        var options = new SnapshotCopierOptions(
+                JraftOptions.GROUP,
+                node.getRpcService(),
+                node.getTimerManager(),
+                node.getRaftOptions(),
+                node.getOptions());
+        var downloader = new SnapshotDownloader(SnapshotDownloader.uri(behind.raftId, 1), options, partial, _ -> {
+            throw new AssertionError("nothing was downloaded");
+        });
+
+        downloader.start();
+        downloader.join();
+
+        assertThat(downloader.isOk()).isFalse();
+        assertThat(partial).doesNotExist();
+    }
+
+    @Test
     void voteForAnotherServerIsNotReportedAsElection() throws IOException {
         stopAll();
         members.clear();
@@ -491,6 +566,8 @@ class RaftClusterTest {
         var learner = new Member(name);
         members.put(name, learner);
         learner.start(List.of());
+        await().until(() ->
+                leader().consensus.members().services().connections().isConnected(learner.raftId));
         change(learner.raftId, false);
         return learner;
     }
