@@ -487,6 +487,14 @@ public final class GossipMembership implements Membership {
         return table.peers();
     }
 
+    @Override
+    public List<Peer> pruned() {
+        return table.all().stream()
+                .filter(MemberRecord::isPruned)
+                .map(MemberRecord::peer)
+                .toList();
+    }
+
     /**
      * Sends an {@link IdentityProbe} to a catalog node. The catalog does not store gossip ports, so a node without a
      * member record is assumed to use the same port as this node.

@@ -113,6 +113,11 @@ public interface MembershipView {
 
     List<Peer> all();
 
+    /** Returns the members that have left and that {@code force-leave -prune} hides from {@link #all}. */
+    default List<Peer> pruned() {
+        return List.of();
+    }
+
     /**
      * Checks directly whether the agent of a catalog node is running, without adding it to gossip. Blocks for a few
      * seconds at most.

@@ -18,6 +18,8 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.apache.commons.io.function.IORunnable;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -258,7 +260,7 @@ final class ClusterDriver implements AutoCloseable {
                 case Action.StartRaft _ -> startRaft();
                 case Action.FinishDiscovery _ -> isDiscoveryFinished = true;
                 case Action.Recover recover -> recover(recover);
-                case Action.RejectRecovery rejection -> peersFile.reject(rejection.reason());
+                case Action.RejectRecovery rejection -> removePeersFile(() -> peersFile.reject(rejection.reason()));
                 case Action.Rejoin rejoin -> rejoin(rejoin);
             }
             return true;
@@ -309,7 +311,8 @@ final class ClusterDriver implements AutoCloseable {
                         Duration.ofNanos(now - gossipStartNanos),
                         isDiscoveryFinished),
                 node == null ? null : observeRaft(node, canChange, now),
-                members.all(),
+                // A pruned server has left, so Autopilot must remove it.
+                Stream.concat(members.all().stream(), members.pruned().stream()).toList(),
                 poller.responses());
     }
 
@@ -457,11 +460,21 @@ final class ClusterDriver implements AutoCloseable {
         String previous = storage.clusterId();
         notes.reloadAfter(() -> storage.recoverAsSoleVoter(recover.clusterId(), recover.notes()));
         isDiscoveryFinished = true;
-        peersFile.delete();
+        removePeersFile(peersFile::delete);
         log.warn(
                 "recovered from peers.json as the only voter of a new cluster: cluster_id={} previous_cluster_id={}",
                 recover.clusterId(),
                 previous);
+    }
+
+    /** Stops the server if the removal fails, because the file would start another recovery at a later start. */
+    private void removePeersFile(IORunnable removal) throws IOException {
+        try {
+            removal.run();
+        } catch (IOException e) {
+            storage.halt("failed to remove raft/peers.json; remove it before you start the server again", e);
+            throw e;
+        }
     }
 
     private void rejoin(Action.Rejoin rejoin) throws IOException {

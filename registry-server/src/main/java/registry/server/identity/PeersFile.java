@@ -5,7 +5,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.Objects;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
@@ -23,16 +22,18 @@ import registry.server.config.ServerConfig;
 final class PeersFile {
     private static final Logger log = LoggerFactory.getLogger(PeersFile.class);
 
+    private final Path directory;
     private final Path file;
     private boolean isPending;
 
     /**
      * Checks for the file.
      *
-     * @throws IOException if the file is invalid or the server has no Raft data
+     * @throws IOException if the file is invalid or cannot be removed, or the server has no Raft data
      */
     PeersFile(ServerConfig config, boolean hasHistory) throws IOException {
-        file = config.dataDir().resolve("raft").resolve("peers.json");
+        directory = config.dataDir().resolve("raft");
+        file = directory.resolve("peers.json");
         isPending = Files.exists(file);
         if (!isPending) {
             return;
@@ -50,6 +51,11 @@ final class PeersFile {
                     "cannot recover with %s because this server has no Raft data; remove the file, and run the recovery on a server that has the cluster's data"
                             .formatted(file));
         }
+        if (!Files.isWritable(directory)) {
+            throw new IOException(
+                    "cannot recover with %s because the agent could not remove it afterward; make %s writable for the agent's user"
+                            .formatted(file, directory));
+        }
     }
 
     /** Returns whether the file existed at startup and has been neither deleted nor rejected. */
@@ -61,7 +67,7 @@ final class PeersFile {
     void delete() throws IOException {
         isPending = false;
         Files.deleteIfExists(file);
-        DurableFiles.syncDirectory(Objects.requireNonNull(file.getParent()));
+        DurableFiles.syncDirectory(directory);
     }
 
     /** Renames the file, so that a later start does not recover unexpectedly. */
@@ -69,7 +75,7 @@ final class PeersFile {
         Path renamed = file.resolveSibling("peers.json.rejected");
         if (Files.exists(file)) {
             Files.move(file, renamed, StandardCopyOption.REPLACE_EXISTING);
-            DurableFiles.syncDirectory(Objects.requireNonNull(file.getParent()));
+            DurableFiles.syncDirectory(directory);
         }
         isPending = false;
         log.error(
