@@ -1044,7 +1044,7 @@ paths:
       tags: [agent]
       summary: Force a failed node to leave
       description: |-
-        Changes the status of a failed member to `left`. With ACLs, also removes the previous node of a reinstalled host, so that its new agent can register.
+        Changes the status of a failed member to `left`, which removes it from the catalog and the Raft configuration. A node that is not a member is removed only if its `serfHealth` check is critical. With ACLs, also removes the previous node of a reinstalled host, so that its new agent can register.
 
         Required ACL: `operator:write`.
       parameters:

@@ -48,8 +48,9 @@ public record AgentNodeEndpoint(ServerContext server) {
             ServerRoute.write("PUT", "Catalog.Leave", AgentNodeEndpoint::leave, "id");
 
     /**
-     * The route by which an operator removes a protected node whose agent is gone. Returns whether the node was
-     * removed. With the parameter {@code failed}, a live agent is an error.
+     * The route by which an operator removes a node that gossip cannot remove, because it is protected or unknown.
+     * Returns whether the node was removed. The parameter {@code failed} means that gossip has marked the member as
+     * left. A live agent is then an error.
      */
     public static final ServerRoute<AgentNodeEndpoint> FORCE_LEAVE =
             ServerRoute.write("PUT", "Catalog.ForceLeave", AgentNodeEndpoint::forceLeave, "failed");
@@ -185,6 +186,10 @@ public record AgentNodeEndpoint(ServerContext server) {
 
     private ApiResponse forceLeave(State state, Authorizer caller, ServerRequest request) {
         caller.require(Permission.write(Resource.OPERATOR, ""));
+        var remover = new FailedNodeRemover(server);
+        if (!request.has("failed") && remover.mayRemove(state, request.name())) {
+            return ApiResponse.json(request, remover.remove(request.name()));
+        }
         Node node = protectedNode(state, request.name());
         if (node != null && isGone(state, node)) {
             return ApiResponse.json(request, server.requestProposer().propose(removal(node)));

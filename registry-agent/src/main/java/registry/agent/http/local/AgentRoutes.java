@@ -214,19 +214,18 @@ record AgentRoutes(AgentConfig config, ServerClient servers, Membership membersh
                 .filter(each -> each.name().equalsIgnoreCase(node))
                 .findAny()
                 .orElse(null);
-        boolean hasAcls = !request.authorizer().isUnrestricted();
-        if (member == null && hasAcls && removeProtectedNode(request, /* hasFailed= */ false)) {
+        if (member == null && removeThroughLeader(request, /* hasFailed= */ false)) {
             return ApiResponse.empty(200);
         }
         // Gossip comes first, because it works without a leader.
         membership.forceLeave(node, request.query().has("prune"));
-        if (member != null && hasAcls) {
-            removeProtectedNode(request, member.status() != Member.ALIVE);
+        if (member != null && !request.authorizer().isUnrestricted()) {
+            removeThroughLeader(request, member.status() != Member.ALIVE);
         }
         return ApiResponse.empty(200);
     }
 
-    private boolean removeProtectedNode(ApiRequest request, boolean hasFailed) throws InterruptedException {
+    private boolean removeThroughLeader(ApiRequest request, boolean hasFailed) throws InterruptedException {
         Map<String, List<String>> params = hasFailed ? Map.of("failed", List.of("")) : Map.of();
         var removal = ServerRequest.of(AgentNodeEndpoint.FORCE_LEAVE, request.credential(), request.rest(), params);
         return Json.read(servers.call(removal).body(), Boolean.class);
