@@ -16,10 +16,13 @@ public final class AddressKey {
 
     /** Returns the key of an IP address, or null for any other string. */
     public static @Nullable String of(String address) {
-        if (!IpAddresses.isIp(address)) {
+        // Parsing a zone would depend on this host's interfaces.
+        int zone = address.indexOf('%');
+        String ip = zone < 0 ? address : address.substring(0, zone);
+        if (!IpAddresses.isIp(ip)) {
             return null;
         }
-        String digits = HexFormat.of().formatHex(InetAddress.ofLiteral(address).getAddress());
+        String digits = HexFormat.of().formatHex(InetAddress.ofLiteral(ip).getAddress());
         return of(digits, digits.length());
     }
 
