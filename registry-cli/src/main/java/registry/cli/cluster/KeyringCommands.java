@@ -2,6 +2,7 @@ package registry.cli.cluster;
 
 import static registry.cli.client.AgentConnection.decode;
 
+import java.io.IOException;
 import java.security.SecureRandom;
 import java.util.Arrays;
 import java.util.Base64;
@@ -49,7 +50,7 @@ public final class KeyringCommands {
         return Base64.getEncoder().encodeToString(key);
     }
 
-    public static void run(Flags flags, Terminal terminal, AgentConnection agent) {
+    public static void run(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
         List<Change> changes = Arrays.stream(Change.values())
                 .filter(change -> !flags.get(change.flag).isEmpty())
                 .toList();
@@ -70,8 +71,12 @@ public final class KeyringCommands {
             list(flags, terminal, agent, urlQuery);
         } else {
             Change change = changes.getFirst();
+            String secret = terminal.secret(flags.get(change.flag), "Gossip key");
+            if (secret.isEmpty()) {
+                throw new CommandException("Invalid -%s: the key is empty.".formatted(change.flag));
+            }
             terminal.println("==> " + change.notice);
-            byte[] key = Json.write(Map.of("Key", flags.get(change.flag)));
+            byte[] key = Json.write(Map.of("Key", secret));
             // Look them up first, because the change can make them unreachable.
             List<String> unchanged = change == Change.INSTALL ? List.of() : otherDatacenters(agent);
             agent.call("error", change.method, PATH, urlQuery, key);
